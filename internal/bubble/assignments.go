@@ -9,8 +9,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
-// An Assignment is a statement of the implementation that has just set a field. Only a copy of the code that raftcheck
-// has prepared reports its assignments.
+// An Assignment describes a statement of the implementation that has just set a field. Only code that raftcheck has
+// instrumented reports assignments. Package rules uses them to trace a failure back to a line.
 type Assignment struct {
 	// Statement is the source text, and Field the name of the field.
 	Statement, Field string
@@ -21,6 +21,7 @@ type Assignment struct {
 	Site         Site
 }
 
+// assignments holds the callback of [ReceiveAssignments], or nil.
 var assignments atomic.Pointer[func(Assignment)]
 
 // ReceiveAssignments calls f for each assignment from now on, until stop is called. f is called by the goroutine that
@@ -30,20 +31,21 @@ func ReceiveAssignments(f func(Assignment)) (stop func()) {
 	return func() { assignments.CompareAndSwap(&f, nil) }
 }
 
-// Report passes the assignment to the receiver, so that the run does not notice it. The assignment is lost if the
-// receiver would have to wait for a mutex. Report needs the runtime of raftcheck exact.
+// Report passes the assignment to the callback of [ReceiveAssignments], without affecting the scheduling or the random
+// numbers of the run. It drops the assignment if the callback would have to wait for a mutex, and does nothing without
+// the runtime of raftcheck exact.
 func (a Assignment) Report() {
 	if f := assignments.Load(); f != nil && isExact && !hasAbandoned.Load() {
-		defer func() { _ = recover() }()
+		defer func() { _ = recover() }() // Aside panics instead of waiting for a mutex.
 		a.Site = hooks.Stack()
 		hooks.Aside(func() { (*f)(a) })
 	}
 }
 
-// A Site has the return addresses of a statement and of its callers, after those of raftcheck.
+// A Site is the call stack of a statement as program counters, innermost first. It begins with raftcheck's own frames.
 type Site [8]uintptr
 
-// frames returns the frames of the implementation.
+// frames returns the innermost consecutive frames that belong to the implementation.
 func (s Site) frames() (all []frame) {
 	for f := range hooks.FramesOf(s[:]) {
 		if frameOf(f).isForeign() {

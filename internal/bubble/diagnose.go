@@ -120,14 +120,14 @@ func spinners(dumps [][]goroutine) []goroutine {
 		}
 	}
 
-	most := 0
+	maxDumps := 0
 	var spinning []goroutine
 	for _, seen := range runs {
-		if len(seen) > most {
-			most = len(seen)
+		if len(seen) > maxDumps {
+			maxDumps = len(seen)
 			spinning = nil
 		}
-		if len(seen) == most {
+		if len(seen) == maxDumps {
 			g := seen[0]
 			for _, other := range seen[1:] {
 				g.stack = common(g.stack, other.stack)

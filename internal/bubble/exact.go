@@ -111,7 +111,7 @@ func heapSize() uint64 {
 	return samples[0].Value.Uint64()
 }
 
-// seedCryptoRand seeds package crypto/rand until the test ends. Some libraries draw their election
+// seedCryptoRand seeds package crypto/rand until the test ends. Some libraries generate their election
 // timeouts from it.
 func seedCryptoRand(t *testing.T, seed uint64) {
 	// In parallel tests, SetGlobalRandom panics. Then only the runs of such libraries are nondeterministic.

@@ -25,7 +25,7 @@ type frame struct {
 // String returns the function and the position.
 func (f frame) String() string { return fmt.Sprintf("%s (%s)", f.function, f.position) }
 
-// placesOf returns the [Finding.Places] for a frame and its callers.
+// placesOf returns the [Finding.Places] for a stack: its innermost frame and that frame's caller, without directories.
 func placesOf(frames ...frame) (places []string) {
 	for _, f := range frames[:min(2, len(frames))] {
 		places = append(places, fmt.Sprintf("%s (%s)", f.function, path.Base(f.position)))
@@ -33,7 +33,7 @@ func placesOf(frames ...frame) (places []string) {
 	return places
 }
 
-// frameOf returns a frame of package runtime as a dump has it.
+// frameOf converts a [runtime.Frame] to the form in which a goroutine dump shows it.
 func frameOf(f runtime.Frame) frame {
 	return frame{function: f.Function, position: fmt.Sprintf("%s:%d", f.File, f.Line)}
 }
@@ -47,7 +47,7 @@ func (f frame) line() int {
 	return n
 }
 
-// join lists frames for people.
+// join formats frames for a report, with a separator between them.
 func join(frames []frame, separator string) string {
 	var named []string
 	for _, f := range frames {
@@ -77,29 +77,30 @@ func (f frame) name() string {
 // isForeign reports whether the frame belongs to the implementation, or to a library that it uses.
 func (f frame) isForeign() bool { return !f.isStandard() && !f.isOwn() }
 
-// testedFolders are the folders of this module whose code runs as an implementation, at least in tests. All other
-// folders are raftcheck's own, so a new package needs no entry here.
-var testedFolders = []string{"raft", "examples", "adapters", "cmd", "docs", "internal/mutants", "internal/node"}
+// testedDirs are the directories of this module whose code runs as an implementation, at least in tests. All other
+// directories are raftcheck's own, so a new package needs no entry here.
+var testedDirs = []string{"raft", "examples", "adapters", "cmd", "docs", "internal/mutants", "internal/node"}
 
-// glue is the only package in testedFolders that is raftcheck's own.
+// glue is the only package in testedDirs that is raftcheck's own.
 const glue = "adapters/lab/glue"
 
 // isOwn reports whether the frame belongs to raftcheck. Its locks are never delayed: a delay while the observer is
 // locked would stop the run forever.
 //
-// The folder in the module follows from the import path. So it is the same in a clone, in the module cache, in a
+// The directory in the module follows from the import path. So it is the same in a clone, in the module cache, in a
 // directory vendor, and with -trimpath.
 func (f frame) isOwn() bool {
-	folder, isOurs := strings.CutPrefix(f.importPath(), project.Module+"/")
-	if !isOurs {
+	pkgDir, inModule := strings.CutPrefix(f.importPath(), project.Module+"/")
+	if !inModule {
+		// Outside the module, only the files that raftcheck generates are its own.
 		dir, file := path.Split(f.position)
 		return strings.HasPrefix(file, project.Generated) || path.Base(dir) == project.GeneratedTests
 	}
-	top, _, _ := strings.Cut(folder, "/")
-	isTested := slices.ContainsFunc(testedFolders, func(tested string) bool {
-		return strings.HasPrefix(strings.TrimSuffix(folder, "_test")+"/", tested+"/")
+	top, _, _ := strings.Cut(pkgDir, "/")
+	isTested := slices.ContainsFunc(testedDirs, func(tested string) bool {
+		return strings.HasPrefix(strings.TrimSuffix(pkgDir, "_test")+"/", tested+"/")
 	})
-	return folder == glue || !isTested && !strings.HasSuffix(top, "_test")
+	return pkgDir == glue || !isTested && !strings.HasSuffix(top, "_test")
 }
 
 // importPath returns the package of the function.
@@ -112,7 +113,7 @@ func (f frame) importPath() string {
 // isStandard reports whether the frame belongs to the standard library.
 func (f frame) isStandard() bool {
 	first, _, _ := strings.Cut(f.importPath(), "/")
-	if strings.ContainsAny(first, ".%") { // a domain
+	if strings.ContainsAny(first, ".%") { // Only import paths outside the standard library begin with a domain.
 		return false
 	}
 	if filepath.IsAbs(f.position) {
@@ -123,6 +124,7 @@ func (f frame) isStandard() bool {
 	return !isMain && !strings.Contains(f.position, "@")
 }
 
+// mainModule returns the path of this binary's main module, or "" if it is unknown.
 var mainModule = sync.OnceValue(func() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		return info.Main.Path

@@ -20,8 +20,8 @@ const (
 	// loopTimeout is the CPU time without progress after which a goroutine must pause. It
 	// needs the runtime of raftcheck exact.
 	loopTimeout = 2 * time.Second
-	// judgedTimeout is the timeout with a run that already has its result.
-	judgedTimeout = time.Second
+	// timeoutAfterResult is the timeout for a run that already has its result.
+	timeoutAfterResult = time.Second
 )
 
 // Limits are the limits of a run. Run abandons a run that exceeds them.
@@ -54,7 +54,7 @@ type watchdog struct {
 
 	began         time.Duration // CPU time at the start
 	last          Progress
-	still         Stopwatch     // time since the latest progress
+	sinceProgress Stopwatch     // time since the latest progress
 	cpuAtProgress time.Duration // CPU time at the latest progress
 }
 
@@ -77,15 +77,15 @@ func (w *watchdog) watch(ended chan struct{}) *Outcome {
 			return nil
 		case <-ticker.C:
 		}
-		if o := w.look(time.Now()); o != nil {
+		if o := w.checkLimits(time.Now()); o != nil {
 			o.At = w.last.Now
 			return o
 		}
 	}
 }
 
-// look returns an outcome if the run exceeds its limits.
-func (w *watchdog) look(now time.Time) *Outcome {
+// checkLimits returns an outcome if the run exceeds its limits.
+func (w *watchdog) checkLimits(now time.Time) *Outcome {
 	if text := tooMuchMemory(w.limits.Memory); text != "" {
 		return &Outcome{End: TooLarge, Facts: append([]string{text}, w.printed()...)}
 	}
@@ -96,7 +96,7 @@ func (w *watchdog) look(now time.Time) *Outcome {
 	progressed := seen.Now != w.last.Now || seen.Events != w.last.Events && !seen.HasResult
 	w.last = seen
 	if progressed {
-		w.still.Restart(now)
+		w.sinceProgress.Restart(now)
 		w.cpuAtProgress = cpu
 	}
 	if cpu-w.cpuAtProgress > loopTimeout {
@@ -115,7 +115,7 @@ func (w *watchdog) look(now time.Time) *Outcome {
 // timeout returns how long the run may make no progress.
 func (w *watchdog) timeout() time.Duration {
 	if w.last.HasResult {
-		return min(w.limits.Timeout, judgedTimeout)
+		return min(w.limits.Timeout, timeoutAfterResult)
 	}
 	return w.limits.Timeout
 }
@@ -123,7 +123,7 @@ func (w *watchdog) timeout() time.Duration {
 // stuck reports whether the run makes no progress, although it gets CPU time or cannot run.
 // On a busy machine a run may wait long for a processor.
 func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
-	lasted := w.still.Tick(now)
+	lasted := w.sinceProgress.Tick(now)
 	if lasted <= timeout {
 		return false
 	}
@@ -199,20 +199,20 @@ const maxCheckGap = 10 * checkInterval
 
 // A Stopwatch measures real time while this process runs. If the process is stopped (Ctrl-Z) or
 // the machine sleeps, the time between two checks counts for at most a second. The zero Stopwatch
-// starts with the first call of Look. A Stopwatch is not safe for concurrent use.
+// starts with the first call of Tick. A Stopwatch is not safe for concurrent use.
 type Stopwatch struct {
-	lasted time.Duration
-	looked time.Time
+	lasted   time.Duration
+	lastTick time.Time
 }
 
 // Tick returns the measured time. It must be called about ten times per second.
 func (s *Stopwatch) Tick(now time.Time) (lasted time.Duration) {
-	if !s.looked.IsZero() {
-		s.lasted += min(now.Sub(s.looked), maxCheckGap)
+	if !s.lastTick.IsZero() {
+		s.lasted += min(now.Sub(s.lastTick), maxCheckGap)
 	}
-	s.looked = now
+	s.lastTick = now
 	return s.lasted
 }
 
 // Restart sets the measured time to zero.
-func (s *Stopwatch) Restart(now time.Time) { *s = Stopwatch{looked: now} }
+func (s *Stopwatch) Restart(now time.Time) { *s = Stopwatch{lastTick: now} }

@@ -20,7 +20,7 @@ func quiet(bubble int, lasted, processor time.Duration) *watchdog {
 	w := newWatchdog(Limits{Timeout: timeout, Memory: 1 << 20}, func() Progress { return Progress{} },
 		func() int { return bubble })
 	w.last = Progress{}
-	w.still.lasted = lasted
+	w.sinceProgress.lasted = lasted
 	w.cpuAtProgress -= processor
 	return w
 }
@@ -29,10 +29,10 @@ func quiet(bubble int, lasted, processor time.Duration) *watchdog {
 // goroutines can run.
 func TestStuckIsNotStarved(t *testing.T) {
 	own := allGoroutines()[0].bubble
-	require.Nil(t, quiet(own, 0, 0).look(time.Now()), "shorter than the timeout")
-	require.Equal(t, Stuck, quiet(own, 2*timeout, timeout).look(time.Now()).End, "the run had processor time")
-	require.Equal(t, Stuck, quiet(own, 2*timeout, 0).look(time.Now()).End, "no goroutine of the bubble can run")
-	require.Equal(t, Stuck, quiet(own, 2*starvedFactor*timeout, 0).look(time.Now()).End,
+	require.Nil(t, quiet(own, 0, 0).checkLimits(time.Now()), "shorter than the timeout")
+	require.Equal(t, Stuck, quiet(own, 2*timeout, timeout).checkLimits(time.Now()).End, "the run had processor time")
+	require.Equal(t, Stuck, quiet(own, 2*timeout, 0).checkLimits(time.Now()).End, "no goroutine of the bubble can run")
+	require.Equal(t, Stuck, quiet(own, 2*starvedFactor*timeout, 0).checkLimits(time.Now()).End,
 		"longer than the extended timeout")
 }
 
@@ -62,8 +62,8 @@ func TestEventsAreProgress(t *testing.T) {
 	events := 0
 	w.progress = func() Progress { events++; return Progress{Events: events} }
 	for range 100 {
-		require.Nil(t, w.look(time.Now()))
-		w.still.lasted += 2 * timeout
+		require.Nil(t, w.checkLimits(time.Now()))
+		w.sinceProgress.lasted += 2 * timeout
 		w.cpuAtProgress -= timeout
 	}
 }
@@ -73,9 +73,9 @@ func TestCrawlingRunIsAbandoned(t *testing.T) {
 	w := quiet(0, 0, 0)
 	w.progress = func() Progress { return Progress{Now: w.last.Now + time.Second, Events: 9, Printed: 7 << 20} }
 	w.began = cpuTime() - cpuLimitFactor*timeout/2
-	require.Nil(t, w.look(time.Now()))
+	require.Nil(t, w.checkLimits(time.Now()))
 	w.began -= cpuLimitFactor * timeout / 2
-	o := w.look(time.Now())
+	o := w.checkLimits(time.Now())
 	require.Equal(t, Slow, o.End)
 	require.Equal(t, []string{"the run used 20s of processor time for 2.000000s of virtual time with 9 events",
 		"the replicas printed 7 MiB. The run is faster if they print less, such as only the last entries of a log"},
@@ -83,12 +83,12 @@ func TestCrawlingRunIsAbandoned(t *testing.T) {
 }
 
 func TestRunWithResultEndsSoon(t *testing.T) {
-	w := quiet(0, 2*judgedTimeout, judgedTimeout)
+	w := quiet(0, 2*timeoutAfterResult, timeoutAfterResult)
 	w.limits.Timeout = time.Hour
-	require.Nil(t, w.look(time.Now()))
+	require.Nil(t, w.checkLimits(time.Now()))
 	events := 0
 	w.progress = func() Progress { events++; return Progress{HasResult: true, Events: events} }
-	require.Equal(t, Stuck, w.look(time.Now()).End)
+	require.Equal(t, Stuck, w.checkLimits(time.Now()).End)
 }
 
 // TestStopwatchIgnoresLongGaps checks that the time of a stopped process does not count.

@@ -100,7 +100,7 @@ func (c *Cluster) startNow(replica int, value string, bytes int) (p Proposal, ok
 	return p, true
 }
 
-// commitTimeout is the least time that a cluster may take to commit, as in the labs.
+// commitTimeout is the minimum timeout for a commit. The value is that of the labs' tests.
 const commitTimeout = 10 * time.Second
 
 // Timeout returns how long a quorum without faults may take to commit a command: the time to

@@ -11,7 +11,7 @@ import (
 )
 
 // These are the parts of a probe. Each begins on a cluster without faults whose members have just applied a command.
-// The leader may still change at any time, and a requested change of the members may still happen.
+// The leader may still change at any time, and a requested membership change may still happen.
 
 // checkFeature is [sim.Sim.Check] for the contract of a feature.
 func (c *Cluster) checkFeature(ok bool, format string, args ...any) {

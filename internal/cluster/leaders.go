@@ -40,21 +40,21 @@ func (c *Cluster) newestLeader(among []int) (leader, term int) {
 	return leader, term
 }
 
-// Term returns the term of a replica.
+// Term returns the term that a replica reports. The replica must be running.
 func (c *Cluster) Term(replica int) int {
 	term, _ := c.state(c.mustRun(replica, "Term"))
 	c.StopIfFailed()
 	return term
 }
 
-// IsLeader reports whether a replica says that it is leader.
+// IsLeader reports whether a replica claims to be leader. The replica must be running.
 func (c *Cluster) IsLeader(replica int) bool {
 	_, leader := c.state(c.mustRun(replica, "IsLeader"))
 	c.StopIfFailed()
 	return leader
 }
 
-// isLeader is IsLeader for a replica that may be down.
+// isLeader is like IsLeader, but returns false for a replica that is down instead of failing the run.
 func (c *Cluster) isLeader(replica int) bool { return c.running(replica) != nil && c.IsLeader(replica) }
 
 // Leader returns the running replica that is leader of the highest term, even if it is
@@ -66,7 +66,10 @@ func (c *Cluster) Leader() (leader int, ok bool) {
 
 // CheckOneLeader waits until one of the connected replicas, or of the given ones, is leader, and
 // returns it. If several are, it returns the one with the highest term.
-func (c *Cluster) CheckOneLeader(among ...int) (leader int) { return c.CheckLeaderAfter(-1, among...) }
+func (c *Cluster) CheckOneLeader(among ...int) (leader int) {
+	const beforeAllTerms = -1
+	return c.CheckLeaderAfter(beforeAllTerms, among...)
+}
 
 // CheckLeaderAfter is CheckOneLeader for a leader of a later term than the given one. The former
 // leader may not know yet that its term is over.
@@ -110,8 +113,8 @@ func (c *Cluster) CheckNoLeader(among ...int) {
 	})
 }
 
-// CheckStepsDown waits until a replica is no longer leader of a term. since says what happened, as
-// "it …".
+// CheckStepsDown fails the scenario unless a replica stops being leader of a term within an election timeout. since is
+// a format for args that completes the phrase "is still leader, 2s after", such as "it was disconnected".
 func (c *Cluster) CheckStepsDown(leader, term int, since string, args ...any) {
 	hasSteppedDown := func() bool { return !c.IsLeader(leader) || c.Term(leader) > term }
 	steppedDown := c.Eventually(c.ElectionTimeout(), hasSteppedDown)
@@ -139,6 +142,7 @@ func (c *Cluster) CheckTerms() (term int) {
 	return term
 }
 
+// describeStates lists the terms and roles of the running replicas among the given ones, for a failure message.
 func (c *Cluster) describeStates(among []int) string {
 	var states []string
 	for _, i := range among {
@@ -158,10 +162,10 @@ func (c *Cluster) describeStates(among []int) string {
 // electAttempts is how many times Elect waits for an election.
 const electAttempts = 8
 
-// Elect tries to make a replica leader with the votes of the given ones, and reports whether it
-// succeeded. It leaves them in a star around the replica, so that no other replica can win. The
-// replica wins only if its log is as up-to-date as theirs. If this takes long, Elect restarts the
-// voters, so that the replica starts the next election. In a volatile scenario, it only waits.
+// Elect tries to make a replica leader with the votes of the given voters, and reports whether it succeeded. It cuts
+// all links except those between the replica and each voter, so that no other replica can win, and leaves them cut. The
+// replica wins only if its log is as up-to-date as theirs. After each failed attempt, Elect restarts the voters to
+// reset their election timers, unless [sim.Config.Volatile] forbids crashes.
 func (c *Cluster) Elect(replica int, voters ...int) bool {
 	c.Star(replica, voters...)
 	among := append([]int{replica}, voters...)
@@ -198,7 +202,7 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 	})
 	accepted = accepted && !r.IsDown()
 	if accepted {
-		c.AllowOutage(0)
+		c.AllowOutage(0) // A transfer interrupts service, so the liveness timeouts start over.
 		c.NoteTransfer(replica, to)
 	} else {
 		c.NoteRequest("it refuses")
@@ -208,8 +212,9 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 	return accepted
 }
 
-// CheckTransfer asks a leader until it accepts to transfer its leadership to a replica that it can reach. A leader may
-// refuse while that replica lacks entries. CheckTransfer returns false if the leader is replaced first.
+// CheckTransfer repeats a request for a leadership transfer until the leader accepts it, because a leader may refuse
+// while the target lacks entries. The target must be reachable. CheckTransfer returns false if the leader is replaced
+// first, and fails the scenario if it still refuses after an election timeout.
 func (c *Cluster) CheckTransfer(leader, to int) (accepted bool) {
 	term := c.Term(leader)
 	begin := c.Now()
@@ -226,8 +231,8 @@ func (c *Cluster) CheckTransfer(leader, to int) (accepted bool) {
 	return false
 }
 
-// CheckSucceeds waits until a replica is leader instead of the one that transfers its leadership to it, and reports
-// whether it is. If the old leader stays, the scenario fails. Another result of an election counts as in
+// CheckSucceeds waits for an accepted leadership transfer from leader to next, and reports whether next took over. If
+// the old leader stays in its term, the scenario fails. Any other outcome counts as an unexpected election; see
 // [Cluster.CheckStays].
 func (c *Cluster) CheckSucceeds(leader, next int) (succeeded bool) {
 	term := c.Term(leader)

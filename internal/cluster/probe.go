@@ -28,7 +28,7 @@ const (
 // A probe then checks these guarantees in the given order. They are mostly about the victim of the last block: if it
 // has missed something, that shows when the others need it, or when it is alone.
 const (
-	// Refusals means that replicas refuse impossible transfers and changes of the members.
+	// Refusals means that replicas refuse impossible leadership transfers and membership changes.
 	Refusals sim.Guarantee = "refusals"
 	// Changes means that the members can change.
 	Changes sim.Guarantee = "changes"

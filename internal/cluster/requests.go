@@ -2,7 +2,8 @@ package cluster
 
 import "github.com/raftcheck/raftcheck/internal/clients"
 
-// Write gives n commands to each replica that believes that it is leader. It does not wait for them.
+// Write submits n commands to the most recently elected leader and to every other replica that claims to be leader,
+// including deposed ones. It does not wait for the commands to commit.
 func (c *Cluster) Write(n int) {
 	c.Step()
 	latest := c.Roles().Leader
@@ -14,7 +15,9 @@ func (c *Cluster) Write(n int) {
 	}
 }
 
-// Read starts a read at each replica, if the implementation declares ReadIndex. It does not wait for them.
+// Read starts a read at the most recently elected leader, at every replica that claims to be leader, and at each other
+// replica with a probability of 1/Size. It does not wait for the results, and does nothing unless the implementation
+// declares ReadIndex.
 func (c *Cluster) Read() {
 	if !c.config.Implementation.Features.ReadIndex {
 		return
@@ -28,7 +31,8 @@ func (c *Cluster) Read() {
 	}
 }
 
-// WriteLarge gives n commands of some bytes each to the latest leader. It does not wait for them.
+// WriteLarge submits n commands, each with at least the given number of bytes, to the most recently elected leader, if
+// there is one. It does not wait for the commands to commit.
 func (c *Cluster) WriteLarge(n, bytes int) {
 	if leader := c.Roles().Leader; leader >= 0 {
 		c.StartLarge(leader, n, bytes)

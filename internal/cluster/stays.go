@@ -12,12 +12,14 @@ import (
 // show that the scenario caused it. A run only fails if this happens twice, and if the cluster then keeps its leader
 // without faults for much longer.
 
-// controlFactor is how many times as long as the scenario so far the cluster must keep a leader without faults.
+// controlFactor is the length of the control experiment, as a multiple of the scenario's duration so far. The cluster
+// must keep one leader for that long without faults before the scenario is blamed for its elections.
 const controlFactor = 3
 
-// CheckStays reports whether a replica is still leader of a term. The second time in a run that it is not, the scenario
-// fails, or ends if leaders also change without faults. So a scenario needs several rounds, and each round must look up
-// the leader just before its fault. meanwhile says what happened, as "after …" or "when …".
+// CheckStays reports whether a replica is still leader of a term. The first unexpected election of a run is tolerated.
+// The second one fails the scenario, or ends it with its target state not reached if leaders also change without
+// faults. A scenario therefore needs several rounds, each of which looks up the leader just before its fault. meanwhile
+// is a format for args that describes the fault, starting with "after" or "when".
 func (c *Cluster) CheckStays(leader, term int, meanwhile string, args ...any) (stays bool) {
 	stays = c.Leads(leader, term)
 	if !stays {
@@ -32,22 +34,24 @@ func (c *Cluster) Leads(replica, term int) bool {
 	return c.isLeader(replica) && c.Term(replica) == term
 }
 
-// recordUnexpectedElection records the first such election of a run. At the second one it ends the scenario.
+// recordUnexpectedElection remembers the first unexpected election of a run. At the second one it runs the control
+// experiment and ends the scenario, so it does not return.
 func (c *Cluster) recordUnexpectedElection(fact string) {
 	at := c.Now()
 	if c.firstElection == "" {
 		c.firstElection = fmt.Sprintf("this also happened at %.6fs: %s", at.Seconds(), fact)
 		return
 	}
-	// A run of an hour would be an error of the harness.
+	// Stay well below the hour of virtual time after which the simulator gives up on a scenario.
 	control := min(controlFactor*at, 20*time.Minute).Round(time.Second)
-	c.Require(c.keepsLeader(control), "the leader changes also without faults")
+	c.Require(c.runControlExperiment(control), "the leader changes also without faults")
 	stayed := fmt.Sprintf("afterwards, without faults, a leader stayed for %v", control)
 	c.FailWith(rules.Failure{Property: rules.Progress, At: at, What: []string{fact, c.firstElection, stayed}})
 }
 
-// keepsLeader ends all faults between the voters, and reports whether they keep their leader for d.
-func (c *Cluster) keepsLeader(d time.Duration) bool {
+// runControlExperiment heals all faults, disconnects the non-voters, and reports whether the voters then keep one
+// leader for d.
+func (c *Cluster) runControlExperiment(d time.Duration) bool {
 	c.StopClients()
 	c.Heal()
 	c.SetNetwork(labrpc.Reliable)

@@ -283,7 +283,7 @@ func (l *layout) match(spelt map[string]reflect.StructField) {
 		}
 	}
 
-	// Pass 3: name patterns and types. A remaining field that could hold entries or a snapshot makes the struct opaque.
+	// Pass 3: name patterns and types. A remaining field that could hold entries or a snapshot sets hasPayload.
 	isOther := func(name string) bool { return !sendersTerm.MatchString(name) }
 	terms := slices.DeleteFunc(slices.Collect(maps.Keys(unmatched)), isOther)
 	for _, name := range slices.Sorted(maps.Keys(unmatched)) {

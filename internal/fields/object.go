@@ -10,10 +10,10 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ReadObject reads a datagram that is an object in JSON, decoded with numbers as [json.Number]. Its
-// field "type" has the name of an RPC of the paper. The type of a reply also ends with reply,
-// response, result or ack. The other fields have the names of the paper. A reply to AppendEntries or
-// InstallSnapshot may have a field matchIndex: up to there, the log matches the leader's.
+// ReadObject reads a datagram that is a JSON object, decoded with numbers as [json.Number]. It converts the object to a
+// struct, so that the same code reads the messages of all languages. The field "type" names an RPC of the paper, with
+// the suffix reply, response, result or ack for a reply. The other fields have the paper's names. A reply to
+// AppendEntries or InstallSnapshot may add matchIndex, the index up to which the log matches the leader's.
 func ReadObject(body map[string]any) (m raftiface.Message, ok bool) {
 	named := normalized(body)
 	text, _ := named["type"].(string)
@@ -22,7 +22,10 @@ func ReadObject(body map[string]any) (m raftiface.Message, ok bool) {
 		return m, false
 	}
 	b := findBody(structOf(named))
-	b.hasOuterPayload, b.depth = mayHideEntries(named), 1 // the struct lacks the fields with unknown names
+	// The struct omits fields with unknown names, so treat it as a part of a larger message. Otherwise a request with
+	// such fields could pass for a heartbeat, or for that of a Raft without a log.
+	b.hasOuterPayload = mayHideEntries(named)
+	b.depth = 1
 	r := b.readDatagram(h.messageKind())
 	return r.Message, r.ok
 }
@@ -40,8 +43,8 @@ func mayHideEntries(named map[string]any) (may bool) {
 	return may
 }
 
-// normalized returns the fields of an object by their normalized names. If two names are equal then,
-// it uses the last one in alphabetical order.
+// normalized returns the fields of an object by their normalized names. If two names collide, the last one in
+// alphabetical order wins, so that the result is deterministic.
 func normalized(body map[string]any) map[string]any {
 	named := map[string]any{}
 	for _, name := range slices.Sorted(maps.Keys(body)) {
@@ -50,7 +53,8 @@ func normalized(body map[string]any) map[string]any {
 	return named
 }
 
-// number returns the first field that the object has, if it is a number.
+// number returns the value of the first of the named fields that is present. ok is false if none is, or if its value is
+// not an integer.
 func number(named map[string]any, names ...string) (n int, ok bool) {
 	for _, name := range names {
 		if v, there := named[name]; there {
@@ -68,7 +72,8 @@ type objectEntry struct {
 	HasMore bool // a field beside the term and the index is not null
 }
 
-// structOf returns a struct with the fields of an object that are in Figure 2.
+// structOf builds a struct from the fields of an object whose spellings are known. Its fields have the names in
+// paperNames.
 func structOf(named map[string]any) any {
 	var fields []reflect.StructField
 	var values []reflect.Value
@@ -94,8 +99,8 @@ func structOf(named map[string]any) any {
 	return s.Interface()
 }
 
-// valueOf converts a value of JSON to the type of the field in a struct. The result is invalid for
-// other types.
+// valueOf converts a JSON value to a value for structOf, where an array stands for log entries. The result is invalid
+// for null and for a number that is not an integer.
 func valueOf(v any) reflect.Value {
 	switch v := v.(type) {
 	case json.Number:
@@ -110,17 +115,19 @@ func valueOf(v any) reflect.Value {
 			body, _ := entry.(map[string]any)
 			n, ok := number(normalized(body), spellings[term]...)
 			if !ok {
+				// Keep the element unconverted, so that the message is reported as unreadable.
 				return reflect.ValueOf([]any{entry})
 			}
-			entries = append(entries, objectEntry{n, hasMore(body)})
+			entries = append(entries, objectEntry{Term: n, HasMore: hasContent(body)})
 		}
 		return reflect.ValueOf(entries)
 	}
 	return reflect.Value{}
 }
 
-// hasMore reports whether an entry has a value beside its term and its index.
-func hasMore(entry map[string]any) bool {
+// hasContent reports whether an entry has a value besides its term and its index, which distinguishes it from a
+// placeholder.
+func hasContent(entry map[string]any) bool {
 	for name, v := range normalized(entry) {
 		if v != nil && !slices.Contains(spellings[term], name) && !strings.Contains(name, "index") {
 			return true

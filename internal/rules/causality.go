@@ -74,7 +74,8 @@ func mergeClocks(local, received []int) []int {
 	return merged
 }
 
-// hasBefore reports whether a node can know a write. If not, it returns a node that got it.
+// isKnown reports whether a chain of messages can have carried a write to a node. If not, it also returns a node at
+// which the write originated.
 func (c *causality) isKnown(node int, w write) (from int, ok bool) {
 	origins := c.writes[w]
 	for _, o := range origins {

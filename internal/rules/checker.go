@@ -60,7 +60,7 @@ type Checker struct {
 	newestTerm    int   // the highest term of any replica; tracked only with PreVote
 	isolatedTerms []int // by replica, the terms that it has begun since it last received a message
 	progress      replicationProgress
-	costs         costs
+	repetitions   repetitions
 
 	readability readability
 	variables   variables
@@ -70,7 +70,7 @@ func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
 	c.isolatedTerms = make([]int, config.Replicas)
 	c.progress = newReplicationProgress(config.Replicas)
-	c.costs = costs{}
+	c.repetitions = repetitions{}
 	c.variables = newVariables(config.Replicas)
 	c.readability.guesses = map[raftiface.MessageKind][]string{}
 	c.readability.emptyLogIndex = map[raftiface.MessageKind]int{}

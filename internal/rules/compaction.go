@@ -9,9 +9,9 @@ import (
 // A compaction bounds what a follower may have discarded. A library that chooses the index of a snapshot itself, as
 // hashicorp/raft does, can go beyond the index that the service has passed, up to its commit index at that time.
 type compaction struct {
-	leaderCommit int           // the highest one in a request that the follower could accept
+	leaderCommit int           // an upper bound on the follower's commit index, from the requests it could accept
 	at           time.Duration // when the service last passed a snapshot, or 0
-	upTo         int           // leaderCommit when that snapshot was taken
+	upTo         int           // the highest index that the snapshot may cover: leaderCommit at that time
 }
 
 // trackCompaction updates the compaction of the replica at which an event happens.
@@ -19,6 +19,7 @@ func (m *model) trackCompaction(e trace.Event) {
 	c := &m.replicas[e.From].compaction
 	switch {
 	case e.Kind == trace.Booted:
+		// The commit index is volatile, so it restarts at the snapshot.
 		c.leaderCommit = c.upTo
 	case e.Kind == trace.Compacted:
 		c.at = e.At
@@ -33,17 +34,19 @@ func (m *model) trackCompaction(e trace.Event) {
 			c.leaderCommit = max(c.leaderCommit, min(request.Commit, logEnd))
 		}
 	}
+	// Events of one instant have no order, so any request in the instant of the snapshot may precede it.
 	if c.at == e.At {
 		c.upTo = c.leaderCommit
 	}
 }
 
-// mayHaveCompacted reports whether a snapshot can explain why a replica rejects the entries after one that it has
-// acknowledged. A snapshot that no event shows does not explain that for its last entry, or else a replica could lose
-// the committed entries after its snapshot unnoticed.
+// mayHaveCompacted reports whether a replica may have discarded an acknowledged entry, which would justify rejecting
+// the entries after it. That is so if an observed snapshot covers the entry, or if the library may have extended a
+// snapshot to it. The second case excludes the last entry of the log, or else a replica could lose the committed
+// entries after its snapshot unnoticed.
 func (r *replica) mayHaveCompacted(entry Entry) bool {
-	isShown := entry.Index <= max(r.compacted, r.installed.Index)
-	return isShown || entry.Index <= r.compaction.upTo && !r.end.isLast(entry)
+	isInObservedSnapshot := entry.Index <= max(r.compacted, r.installed.Index)
+	return isInObservedSnapshot || entry.Index <= r.compaction.upTo && !r.end.isLast(entry)
 }
 
 // mayStoreUpTo returns the highest index that a replica may have, including entries that it has not answered yet.

@@ -21,7 +21,7 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 	second := v.Facts[1]
 	switch {
 	case v.Property == SnapshotMonotonicity:
-		cause, e.AnyOrder = r.serviceOf(second).describeOldSnapshot(min(first.Index, second.Index))
+		cause, e.AnyOrder = r.deliveriesUntil(second).describeOldSnapshot(min(first.Index, second.Index))
 	case v.Property == StateMachineSafety && first.Index < second.Index:
 		cause = r.describeGap(second, first.Index)
 	case v.Property == StateMachineSafety && second.Index < first.Index:
@@ -40,8 +40,8 @@ type deliveryLog struct {
 	delivered []trace.Event // commands, configurations and snapshots
 }
 
-// serviceOf returns the events of the replica of a fact, up to the time of that fact.
-func (r *Result) serviceOf(f Fact) deliveryLog {
+// deliveriesUntil returns the events of the replica of a fact, up to the time of that fact.
+func (r *Result) deliveriesUntil(f Fact) deliveryLog {
 	s := deliveryLog{replica: f.Replica}
 	for _, e := range r.Trace.Events() {
 		switch {
@@ -109,7 +109,7 @@ func (s deliveryLog) describeOldSnapshot(index int) (cause string, arrivedOld bo
 
 // describeGap names the snapshot with which a replica should have passed an index, or returns "".
 func (r *Result) describeGap(applied Fact, skipped int) string {
-	for _, e := range r.serviceOf(applied).arrivals {
+	for _, e := range r.deliveriesUntil(applied).arrivals {
 		if last := e.Message.Raft.Last.Index; skipped <= last && last < applied.Index {
 			return fmt.Sprintf("replica %d received a snapshot up to index %d at %.6fs, and had not delivered it",
 				applied.Replica, last, e.At.Seconds())

@@ -17,8 +17,8 @@ const (
 	maxSnapshotCopies = 8
 )
 
-// costs tracks the work that each leader has repeated for each follower.
-type costs map[leaderFollower]*repetition
+// repetitions tracks the work that each leader has repeated for each follower.
+type repetitions map[leaderFollower]*repetition
 
 type leaderFollower struct {
 	leader   int
@@ -39,7 +39,7 @@ type repetition struct {
 }
 
 // of returns the counters of a leader for a follower, which start afresh whenever the term changes.
-func (c costs) of(leader, follower, term int) *repetition {
+func (c repetitions) of(leader, follower, term int) *repetition {
 	key := leaderFollower{leader: leader, follower: follower}
 	r := c[key]
 	if r == nil || r.term != term {
@@ -55,7 +55,7 @@ func (c *Checker) checkEfficiency(e trace.Event) string {
 		return ""
 	}
 	if e.Kind == trace.Delivered {
-		if r := c.costs[leaderFollower{leader: e.To, follower: e.From}]; r != nil {
+		if r := c.repetitions[leaderFollower{leader: e.To, follower: e.From}]; r != nil {
 			r.copies = 0
 		}
 	}
@@ -71,16 +71,16 @@ func (c *Checker) checkEfficiency(e trace.Event) string {
 		if m.heartbeat > 0 {
 			interval = min(interval, m.heartbeat)
 		}
-		return c.costs.countCopy(m.withRequest(e), interval)
+		return c.repetitions.countCopy(m.withRequest(e), interval)
 	case raftiface.MessageAppendEntriesReply:
-		return c.costs.countStep(m.withRequest(e))
+		return c.repetitions.countStep(m.withRequest(e))
 	}
 	return ""
 }
 
 // countCopy counts an InstallSnapshot request. It returns a warning if there are more than maxSnapshotCopies, or else
 // "".
-func (c costs) countCopy(s sentMessage, heartbeat time.Duration) string {
+func (c repetitions) countCopy(s sentMessage, heartbeat time.Duration) string {
 	r := c.of(s.from, s.to, s.Term)
 	if r.sent == s.event.At { // These may be the chunks of one copy.
 		return ""
@@ -102,7 +102,7 @@ func (c costs) countCopy(s sentMessage, heartbeat time.Duration) string {
 }
 
 // countStep counts a reply to AppendEntries. It returns a warning after more than maxBacktrackSteps, or else "".
-func (c costs) countStep(s sentMessage) string {
+func (c repetitions) countStep(s sentMessage) string {
 	if s.Yes || s.request == nil || s.request.Term != s.Term {
 		return ""
 	}

@@ -7,7 +7,12 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// changedTermsConcurrently detects [raftiface.FactConcurrentTermChanges].
+// This file has the detectors for terms and elections; see facts.go. Several of them recognize races in a Raft that
+// handles heartbeats on a separate goroutine, concurrently with its other requests and its timers.
+
+// changedTermsConcurrently detects [raftiface.FactConcurrentTermChanges]. Two goroutines of a replica each set its
+// term, and the lower term is written last. The function infers that lower term from the failure, and then looks for
+// the race.
 func changedTermsConcurrently(v *failureTrace) bool {
 	if violation := v.violation(); violation != nil {
 		last := violation.Facts[len(violation.Facts)-1]
@@ -69,10 +74,13 @@ func (v *failureTrace) racedWithLaterTerm(replica, term int) bool {
 	later := filter(timely, func(x *exchange) bool { return x.Term > term })
 
 	// A slow heartbeat handler overwrites the later term.
-	left := slices.IndexFunc(v.past, func(e trace.Event) bool { return e.From == replica && termShownBy(e) > term })
+	firstInLaterTerm := slices.IndexFunc(v.past, func(e trace.Event) bool {
+		return e.From == replica && termShownBy(e) > term
+	})
 	for _, heartbeat := range filter(earlier, (*exchange).isHeartbeat) {
 		overlaps := func(x *exchange) bool { return x.overlaps(heartbeat.begin, heartbeat.end) }
-		if left >= 0 && heartbeat.end >= v.past[left].At || slices.ContainsFunc(later, overlaps) {
+		outlastsTerm := firstInLaterTerm >= 0 && heartbeat.end >= v.past[firstInLaterTerm].At
+		if outlastsTerm || slices.ContainsFunc(later, overlaps) {
 			return true
 		}
 	}
@@ -88,7 +96,8 @@ func (v *failureTrace) racedWithLaterTerm(replica, term int) bool {
 	return false
 }
 
-// leadsTermOfHeartbeat detects [raftiface.FactLeadsTermOfHeartbeat].
+// leadsTermOfHeartbeat detects [raftiface.FactLeadsTermOfHeartbeat]. A heartbeat raises the term of a candidate that is
+// about to win, which then leads a term for which nobody elected it.
 func leadsTermOfHeartbeat(v *failureTrace) bool {
 	if m := v.invalidMessage(); m != nil {
 		return v.tookOverTerm(m.Event.From, m.Event.Message.Raft.Term)
@@ -133,7 +142,8 @@ func (v *failureTrace) isQuorum(replica int, requests []*exchange) bool {
 	return isQuorumOfAny(possible, has)
 }
 
-// candidateGotSnapshot detects [raftiface.FactCandidateGotSnapshot].
+// candidateGotSnapshot detects [raftiface.FactCandidateGotSnapshot]. It looks for a replica whose last message from a
+// leader was a snapshot of its own term, and which had campaigned since the last AppendEntries.
 func candidateGotSnapshot(v *failureTrace) bool {
 	if v.leader() >= 0 {
 		return false
@@ -163,7 +173,8 @@ func candidateGotSnapshot(v *failureTrace) bool {
 	return false
 }
 
-// retriesWithoutPreVote detects [raftiface.FactRetriesWithoutPreVote].
+// retriesWithoutPreVote detects [raftiface.FactRetriesWithoutPreVote]. It looks for an isolated replica that keeps
+// raising its term, although it has sent a pre-vote and followed no leader since.
 func retriesWithoutPreVote(v *failureTrace) bool {
 	for replica := range v.Replicas {
 		sent := v.sentBy(replica)
@@ -171,7 +182,7 @@ func retriesWithoutPreVote(v *failureTrace) bool {
 		if preVote == nil || v.Rules.isolatedTerms[replica] < isolatedElectionLimit {
 			continue
 		}
-		// It must have been a candidate ever since.
+		// The replica must have been a candidate ever since that pre-vote.
 		follows := func(x *exchange) bool {
 			return isReplication(&x.Message) && x.begin > preVote.begin && x.Term >= x.ownTerm
 		}
@@ -182,8 +193,8 @@ func retriesWithoutPreVote(v *failureTrace) bool {
 	return false
 }
 
-// markIgnored adds the fact about a replica whose messages are ignored for their term. If a request has told it of a
-// later term, the missing replies are not what keeps it behind.
+// markIgnored records [raftiface.FactIgnoresOlderTerm] for a replica whose stale requests get no reply. If a request
+// has told the replica of a later term, the missing replies are not what keeps it behind, so the fact does not hold.
 func (o *obstacles) markIgnored(replica int) {
 	r := o.replicas[replica]
 	if r.requestTerm <= max(o.shown[replica].Term, r.highest.term) {
@@ -191,7 +202,8 @@ func (o *obstacles) markIgnored(replica int) {
 	}
 }
 
-// appendsInSuccessorsTerm detects [raftiface.FactAppendsInSuccessorsTerm].
+// appendsInSuccessorsTerm detects [raftiface.FactAppendsInSuccessorsTerm]. A deposed leader stamps its own entry with
+// its successor's term, so two different entries have the same index and term.
 func appendsInSuccessorsTerm(v *failureTrace) bool {
 	violation := v.violation()
 	return violation != nil && slices.ContainsFunc(violation.Facts, func(applied Fact) bool {
@@ -202,7 +214,7 @@ func appendsInSuccessorsTerm(v *failureTrace) bool {
 // wasDeposedWhileAppending reports whether a delayed leader answered its successor's heartbeat, while the successor's
 // entry for an index that the leader had not replicated yet was still waiting.
 func (v *failureTrace) wasDeposedWhileAppending(leader, index int) bool {
-	received := filter(v.received, func(x *exchange) bool { return x.to == leader }) // It may have restarted since.
+	received := v.receivedBy(leader)
 	for _, heartbeat := range filter(received, (*exchange).isHeartbeat) {
 		if heartbeat.Term <= heartbeat.ownTerm || !v.wasDelayed(leader, heartbeat.begin, heartbeat.end) {
 			continue
@@ -223,7 +235,8 @@ func (v *failureTrace) wasDeposedWhileAppending(leader, index int) bool {
 	return false
 }
 
-// heartbeatOutlastsTimeout detects [raftiface.FactHeartbeatOutlastsTimeout].
+// heartbeatOutlastsTimeout detects [raftiface.FactHeartbeatOutlastsTimeout]. It looks for a replica that began to
+// campaign while its last heartbeat handler was still running, and that still competes for votes.
 func heartbeatOutlastsTimeout(v *failureTrace) bool {
 	if v.leader() >= 0 || !v.hasReplies {
 		return false

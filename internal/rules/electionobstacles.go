@@ -32,9 +32,9 @@ func (o *obstacles) findUnelected() {
 
 // findShortLeaderships finds out whether no leader stays.
 func (o *obstacles) findShortLeaderships() {
-	before, _ := slices.BinarySearch(o.elected, o.Quiet)
+	before, _ := slices.BinarySearch(o.elected, o.FaultsEndedAt)
 	n := len(o.elected) - before
-	lasted := o.Now - o.Quiet
+	lasted := o.Now - o.FaultsEndedAt
 	if len(o.facts) == 0 && n >= manyLeaders && lasted/time.Duration(n) < shortLeadership {
 		o.add("replicas became leader %d times in %.1fs without a new fault", n, lasted.Seconds())
 	}

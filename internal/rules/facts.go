@@ -9,13 +9,17 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// A user can declare a known issue, so that one bug does not fail every run. As evidence, the issue may name a
+// [raftiface.FactKind]: a sequence of events that is characteristic of the bug. The files named *facts.go search a
+// failed run for those sequences. They never cause a failure, but a detector that matches too much hides new bugs.
+
 // detectors find the facts that a known issue can name. A fact excuses failures, so its detector must recognize the
 // mechanism that led to this failure, and not a symptom that other bugs share. Facts that depend on which replicas are
 // connected come from [Checker.Obstacles] instead.
 var detectors = []struct {
 	kind       raftiface.FactKind
 	holds      func(*failureTrace) bool
-	properties []Property // that the mechanism can violate
+	properties []Property // the detector runs only for failures of these properties
 }{
 	{raftiface.FactConcurrentTermChanges, changedTermsConcurrently, []Property{TermMonotonicity, AcknowledgedEntries}},
 	{raftiface.FactLeadsTermOfHeartbeat, leadsTermOfHeartbeat, []Property{ElectionSafety, ElectionQuorum}},
@@ -72,7 +76,7 @@ func (r *Result) ExplainMechanisms() (e Explanation) {
 // replies. Beware that the models in the embedded Result also include events after the failure.
 type failureTrace struct {
 	*Result
-	now    time.Duration // of the failure
+	now    time.Duration // the time of the failure
 	past   []trace.Event
 	status []Status        // by replica, at the failure
 	booted []time.Duration // by replica, when it last started
@@ -101,14 +105,16 @@ type exchange struct {
 	ownTerm int
 }
 
+// newFailureTrace replays a failed run up to its failure, and pairs each request with its reply twice: once as the
+// sender saw them, and once as the receiver did.
 func newFailureTrace(r *Result) *failureTrace {
 	v := &failureTrace{Result: r, now: r.Failure.At, past: r.Trace.Events(), booted: make([]time.Duration, r.Replicas)}
 	v.past = slices.DeleteFunc(v.past, func(e trace.Event) bool { return e.At > v.now })
 	v.status = r.StatusAt(v.now)
 
-	terms := make([]int, r.Replicas)
-	calling := make([]openExchanges, r.Replicas)
-	handling := make([]openExchanges, r.Replicas)
+	terms := make([]int, r.Replicas)              // by replica, the highest term revealed so far
+	calling := make([]openExchanges, r.Replicas)  // by sender, the requests that await a reply
+	handling := make([]openExchanges, r.Replicas) // by receiver, the requests that it has not answered
 	for _, e := range v.past {
 		switch {
 		case e.Kind == trace.Booted:
@@ -137,7 +143,8 @@ func newFailureTrace(r *Result) *failureTrace {
 	return v
 }
 
-// termShownBy returns the term that the replica From shows in an event, or 0.
+// termShownBy returns the term that an event reveals about the replica e.From, or 0. A message outside Figure 2 does
+// not count, because a pre-vote carries a term that its sender has not entered.
 func termShownBy(e trace.Event) int {
 	switch {
 	case e.Kind == trace.Shown:
@@ -151,6 +158,7 @@ func termShownBy(e trace.Event) int {
 // openExchanges has the exchanges of one replica that have no reply yet, by their request.
 type openExchanges map[*trace.Message][]*exchange
 
+// open starts an exchange for a request that was just sent or delivered.
 func (o *openExchanges) open(request trace.Event, ownTerm int) *exchange {
 	x := &exchange{
 		message: request.Message, from: request.From, to: request.To, begin: request.At, end: never, ownTerm: ownTerm,
@@ -166,6 +174,7 @@ func (o *openExchanges) open(request trace.Event, ownTerm int) *exchange {
 	return x
 }
 
+// answer ends the exchange that a reply belongs to. If the request was duplicated, that is the oldest unanswered copy.
 func (o openExchanges) answer(reply trace.Event) {
 	request := reply.Message.Request
 	if copies := o[request]; len(copies) > 0 {
@@ -175,6 +184,7 @@ func (o openExchanges) answer(reply trace.Event) {
 	}
 }
 
+// abandon ends all open exchanges without a reply, because the replica has crashed.
 func (o openExchanges) abandon(at time.Duration) {
 	for _, copies := range o {
 		for _, x := range copies {
@@ -184,7 +194,9 @@ func (o openExchanges) abandon(at time.Duration) {
 	clear(o)
 }
 
-// isHeartbeat reports whether the request is an AppendEntries that says nothing about the log.
+// isHeartbeat reports whether the request is an AppendEntries with neither entries nor a PrevLogIndex, like the
+// dedicated heartbeats of hashicorp/raft. This is narrower than a heartbeat in the paper, which also checks the
+// follower's log.
 func (x *exchange) isHeartbeat() bool {
 	return x.Kind == raftiface.MessageAppendEntries && x.Prev.Index == 0 && len(x.Entries) == 0
 }
@@ -197,6 +209,7 @@ func (x *exchange) isAccepted() bool {
 	return x.reply != nil && (x.reply.Yes || x.Kind == raftiface.MessageInstallSnapshot && x.reply.Term <= x.Term)
 }
 
+// isRejected reports whether the reply is negative. A request without a reply is neither accepted nor rejected.
 func (x *exchange) isRejected() bool { return x.reply != nil && !x.isAccepted() }
 
 // isAppended reports whether the request is an AppendEntries that the follower has accepted.
@@ -204,6 +217,7 @@ func (x *exchange) isAppended() bool {
 	return x.Kind == raftiface.MessageAppendEntries && x.isAccepted()
 }
 
+// overlaps reports whether the exchange was in progress at any time from begin to end, inclusive.
 func (x *exchange) overlaps(begin, end time.Duration) bool { return x.begin <= end && begin <= x.end }
 
 // filter returns the exchanges that match, in order.
@@ -247,7 +261,8 @@ func (v *failureTrace) leader() int {
 	return leader
 }
 
-// wasDelayed reports whether a goroutine of a replica was held before a lock at some time in an interval.
+// wasDelayed reports whether the simulator delayed a goroutine of a replica at a lock at any time from begin to end. A
+// delay whose replica is unknown counts for all replicas.
 func (v *failureTrace) wasDelayed(replica int, begin, end time.Duration) bool {
 	return slices.ContainsFunc(v.Delays, func(d Delay) bool {
 		return (d.Replica == replica || d.Replica < 0) && d.Since <= end && begin <= d.Until

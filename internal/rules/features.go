@@ -71,8 +71,8 @@ func (c *Checker) checkLeaderVotes(replica, term int) string {
 		"election at %.6fs. The members are %v", replica, term, e.at.Seconds(), m.members.at(e.applied))
 }
 
-// A progress records how far each log had been replicated when each entry was first sent. It covers all entries,
-// because messages do not reveal which ones are configurations; that becomes known only when they are applied.
+// A replicationProgress records how far each log had been replicated when each entry was first sent. It covers all
+// entries, because messages do not reveal which ones are configurations; that becomes known only when they are applied.
 type replicationProgress struct {
 	reached []int // by replica, the highest index that it has ever acknowledged or sent
 	first   map[int]firstSent

@@ -8,7 +8,11 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// staleReadInPartition detects [raftiface.FactStaleReadInPartition].
+// This file has the detectors that need only the client history and the state of the links, so they also work for a
+// program whose messages raftcheck cannot decode. See facts.go.
+
+// staleReadInPartition detects [raftiface.FactStaleReadInPartition]. The leader is not known, so any server counts that
+// was in a minority partition when the missed write completed, and that the read could reach.
 func staleReadInPartition(v *failureTrace) bool {
 	wrong := v.Check.Contradiction
 	if wrong == nil || wrong.Anomaly != checker.StaleRead || len(wrong.Operations) == 0 {
@@ -50,7 +54,8 @@ func isCutThroughout(outages []outage, a, b int, begin, end time.Duration) bool 
 	})
 }
 
-// duplicateInPartition detects [raftiface.FactDuplicateInPartition].
+// duplicateInPartition detects [raftiface.FactDuplicateInPartition]. A partition that overlapped the write may have
+// held a copy of it, provided that it healed before the duplicate appeared in the log.
 func duplicateInPartition(v *failureTrace) bool {
 	write, ok := RepeatedWrite(v.Check.Contradiction)
 	if !ok {
@@ -107,8 +112,10 @@ type outage struct {
 	end   time.Duration
 }
 
+// touches reports whether a server is at either end of the link.
 func (o outage) touches(server int) bool { return o.from == server || o.to == server }
 
+// outages returns the intervals in which links were cut or held. An outage that was not healed ends at never.
 func (v *failureTrace) outages() (all []outage) {
 	for _, e := range v.events(trace.LinkChanged) {
 		ongoing := slices.IndexFunc(all, func(o outage) bool {
@@ -116,7 +123,7 @@ func (v *failureTrace) outages() (all []outage) {
 		})
 		switch {
 		case e.Text != trace.LinkOpen && ongoing < 0:
-			all = append(all, outage{e.From, e.To, e.At, never})
+			all = append(all, outage{from: e.From, to: e.To, begin: e.At, end: never})
 		case e.Text == trace.LinkOpen && ongoing >= 0:
 			all[ongoing].end = e.At
 		}

@@ -10,33 +10,34 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Excuse returns the first of the valid known issues that the failure of a run shows. It returns false unless they
-// account for the whole failure. The scenario has its full name.
+// Excuse returns the first known issue that matches the failure, so that the run does not count as failed. It returns
+// false if none matches, or if goroutines have leaked in a function that no matching issue covers. The issues must have
+// passed [raftiface.Options.Validate], and scenario is the scenario's full name.
 func (f Failure) Excuse(known []raftiface.KnownIssue, scenario string, seed uint64) (raftiface.KnownIssue, bool) {
-	var shown []raftiface.KnownIssue
+	var matching []raftiface.KnownIssue
 	var excusedLeaks []string
 	for _, k := range known {
 		if f.IsKnown(k, scenario, seed) {
-			shown = append(shown, k)
+			matching = append(matching, k)
 			excusedLeaks = append(excusedLeaks, f.leaksMatching(k.Pattern)...)
 		}
 	}
 
 	isNew := func(function string) bool { return !slices.Contains(excusedLeaks, function) }
-	if len(shown) == 0 || slices.ContainsFunc(f.Leaks, isNew) {
+	if len(matching) == 0 || slices.ContainsFunc(f.Leaks, isNew) {
 		return raftiface.KnownIssue{}, false
 	}
-	return shown[0], true
+	return matching[0], true
 }
 
-// leaksMatching returns the elements of Leaks that a quote matches, alone or together with their neighbors. An empty
-// quote matches all.
-func (f Failure) leaksMatching(quote string) (matching []string) {
+// leaksMatching returns the functions in f.Leaks that a pattern matches. The pattern sees one function per line, and a
+// match may span several lines. An empty pattern matches all functions.
+func (f Failure) leaksMatching(pattern string) (matching []string) {
 	if len(f.Leaks) == 0 {
 		return nil
 	}
 	lines := strings.Join(f.Leaks, "\n")
-	for _, match := range regexp.MustCompile("(?m)"+quote).FindAllStringIndex(lines, -1) {
+	for _, match := range regexp.MustCompile("(?m)"+pattern).FindAllStringIndex(lines, -1) {
 		first := strings.Count(lines[:match[0]], "\n")
 		last := strings.Count(lines[:max(match[0], match[1]-1)], "\n")
 		matching = append(matching, f.Leaks[first:last+1]...)
@@ -44,8 +45,9 @@ func (f Failure) leaksMatching(quote string) (matching []string) {
 	return matching
 }
 
-// IsKnown reports whether the failure of a run shows a valid known issue, perhaps among other bugs. See
-// [Failure.Excuse] for the verdict.
+// IsKnown reports whether the failure has the property of a known issue and all the evidence that the issue names. A
+// match may cover only some leaked goroutines, so use [Failure.Excuse] for the verdict. k must have passed
+// [raftiface.Options.Validate].
 func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string, seed uint64) bool {
 	switch {
 	case !f.canBeKnown(), k.Property != string(f.Property):
@@ -67,15 +69,17 @@ func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string, seed uint64) b
 // canBeKnown reports whether the failure is a verdict on the implementation. Otherwise there is no bug to excuse.
 func (f Failure) canBeKnown() bool { return !f.External && f.Property.Class() != NoVerdict }
 
-// KnownIssue returns a valid entry that excuses the failure of a run, with the best evidence that the failure has. It
-// returns false if no entry can excuse the failure.
+// KnownIssue suggests a known issue that the user can declare to excuse the failure. It prefers a mechanism or a
+// pattern as evidence, and falls back on the scenario and the seed. It returns false if no issue can excuse the
+// failure.
 func (f Failure) KnownIssue(scenario string, seed uint64) (raftiface.KnownIssue, bool) {
 	k := raftiface.KnownIssue{Property: string(f.Property), Reason: "describe the bug here"}
 	if len(f.Kinds) > 0 {
 		k.Fact = f.Kinds[0]
 	}
 
-	for _, k.Pattern = range append(f.patterns(), "") {
+	for _, pattern := range append(f.patterns(), "") { // The last attempt has no pattern.
+		k.Pattern = pattern
 		err := raftiface.Options{Known: []raftiface.KnownIssue{k}}.Validate()
 		if err == nil && f.IsKnown(k, scenario, seed) {
 			return k, true
@@ -93,7 +97,8 @@ const maxPatternBytes = 200
 // runSpecificWord matches the parts of a message that differ between runs, such as indexes, addresses and checksums.
 var runSpecificWord = regexp.MustCompile(`\w*\d\w*`)
 
-// patterns returns regular expressions for the implementation's words in the failure, the most specific first.
+// patterns returns candidates for [raftiface.KnownIssue.Pattern], the most specific first. They match the leaking
+// functions, the message of a panic or an error, or the function at fault.
 func (f Failure) patterns() []string {
 	if len(f.Leaks) > 0 {
 		var functions []string
@@ -125,8 +130,9 @@ func functionPattern(function string) string {
 	return regexp.QuoteMeta(path.Base(strings.TrimSuffix(function, "[...]"))) + `\b`
 }
 
-// Quoted returns the value of [Failure.Logged], given the lines that were logged near the failure.
-func (f Failure) Quoted(known []raftiface.KnownIssue, lines []string) (quoted []string) {
+// MatchingLogLines returns the log lines that match the patterns of known issues, for [Failure.Logged]. A pattern that
+// begins with (?s) may span several lines.
+func (f Failure) MatchingLogLines(known []raftiface.KnownIssue, lines []string) (quoted []string) {
 	if f.Quote != "" { // An earlier line must not excuse a crash with another message.
 		return nil
 	}
@@ -157,9 +163,9 @@ func (r *Result) LoggedBefore(within time.Duration, replicas []int) (lines []str
 	return lines
 }
 
-// Involved returns the replicas whose messages or results violate the property, or nil if the failure is one of the
-// whole cluster.
-func (r *Result) Involved() (replicas []int) {
+// InvolvedReplicas returns the replicas whose messages or results violate the property, or nil if the failure is one of
+// the whole cluster.
+func (r *Result) InvolvedReplicas() (replicas []int) {
 	if m := r.invalidMessage(); m != nil {
 		return []int{m.Event.From}
 	}

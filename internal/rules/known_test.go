@@ -80,13 +80,13 @@ func TestOnlyLinesNearTheFailureAreEvidence(t *testing.T) {
 		e.Kind = trace.Printed
 		r.Trace.Add(e)
 	}
-	lines := r.LoggedBefore(5*time.Second, r.Involved())
+	lines := r.LoggedBefore(5*time.Second, r.InvolvedReplicas())
 	require.Equal(t, []string{"vote lost"}, lines)
 
 	known := []raftiface.KnownIssue{{Property: "One Vote", Pattern: "lost"}, {Property: "Panic", Pattern: "lost"}}
-	r.Failure.Logged = r.Failure.Quoted(known, lines)
+	r.Failure.Logged = r.Failure.MatchingLogLines(known, lines)
 	require.True(t, r.Failure.IsKnown(known[0], "a/B", 1))
-	require.Empty(t, Failure{Property: NoPanic, Quote: "nil map"}.Quoted(known, lines))
+	require.Empty(t, Failure{Property: NoPanic, Quote: "nil map"}.MatchingLogLines(known, lines))
 }
 
 func TestEveryLeakNeedsAnExcuse(t *testing.T) {
@@ -117,7 +117,7 @@ func TestAQuoteSpansLinesOnlyIfItAsksTo(t *testing.T) {
 	isExcused := func(quote string, lines ...string) bool {
 		known := []raftiface.KnownIssue{{Property: string(ServiceLiveness), Pattern: quote}}
 		f := Failure{Property: ServiceLiveness}
-		f.Logged = f.Quoted(known, lines)
+		f.Logged = f.MatchingLogLines(known, lines)
 		return f.IsKnown(known[0], "programs/Swarm", 1)
 	}
 

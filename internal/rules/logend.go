@@ -7,7 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A logEnd follows what the messages of a replica prove about its last entry. Compaction and conflicts explain why a
+// A logEnd tracks what the messages of a replica prove about its last entry. Compaction and conflicts explain why a
 // follower rejects a request that begins elsewhere in its log, but never one that follows its last entry.
 type logEnd struct {
 	// newest is at least as up-to-date (§5.4.1) as every entry that the replica has ever stored.
@@ -31,40 +31,43 @@ type logEnd struct {
 	hasRejectedLastEntry bool
 }
 
-// trackLogEnd updates the logEnd of the replica at which an event happens.
+// trackLogEnd updates the logEnd of the replica at which an event happens. The last entry is known in two cases: a
+// follower has just acknowledged the newest entry that it ever stored, or a leader has appended a command and nothing
+// else can have changed its log since.
 func (m *model) trackLogEnd(e trace.Event) {
 	switch {
 	case e.Kind == trace.Halted:
-		m.replicas[e.From].end.halt()
+		m.replicas[e.From].end.recordCrash()
 	case e.Kind == trace.Accepted:
 		end := &m.replicas[e.From].end
 		end.written = newerOf(end.written, Entry{Index: e.Index, Term: e.Term})
 	case e.Kind == trace.Asked:
-		m.replicas[e.From].end.doubtWritten(m.shown[e.From].Term)
+		m.replicas[e.From].end.markUncertain(m.shown[e.From].Term)
 	case e.Kind == trace.Delivered && e.Message.Request == nil && isAboutLog(e.Message.Raft):
-		m.replicas[e.To].end.receive(e.Message.Raft)
+		m.replicas[e.To].end.recordArrival(e.Message.Raft)
 		if m.replicas[e.To].halted { // A request in the instant of a crash comes after Halted.
-			m.replicas[e.To].end.halt()
+			m.replicas[e.To].end.recordCrash()
 		}
 	case e.Kind == trace.Sent && e.Message.Request == nil && e.Message.Raft != nil:
-		m.replicas[e.From].end.send(e.Message.Raft)
+		m.replicas[e.From].end.recordRequest(e.Message.Raft)
 	case e.Kind == trace.Sent && e.Message.Request != nil && isAboutLog(e.Message.Request.Raft):
-		m.replicas[e.From].end.answer(&exchange{Message: *e.Message.Request.Raft, reply: e.Message.Raft})
+		m.replicas[e.From].end.recordReply(&exchange{Message: *e.Message.Request.Raft, reply: e.Message.Raft})
 	}
 }
 
 // isAboutLog is [exchange.carriesLog] for a message, which is nil if it cannot be read.
 func isAboutLog(m *raftiface.Message) bool { return m != nil && (&exchange{Message: *m}).carriesLog() }
 
-// halt assumes that the replica has stored the entries of all requests that it was handling.
-func (l *logEnd) halt() {
+// recordCrash records a crash. The replica may have stored the entries of any request that it was handling, so its last
+// entry is no longer known.
+func (l *logEnd) recordCrash() {
 	l.newest = newerOf(l.newest, l.offered)
-	l.doubtWritten(l.written.Term)
+	l.markUncertain(l.written.Term)
 	*l = logEnd{newest: l.newest, uncertainTerm: l.uncertainTerm, hasRejectedLastEntry: l.hasRejectedLastEntry}
 }
 
-// doubtWritten records that the log may have changed in a term, or in the latest one that messages have shown.
-func (l *logEnd) doubtWritten(term int) { l.uncertainTerm = max(l.uncertainTerm, l.newest.Term, term) }
+// markUncertain records that the log may have changed in a term, or in the latest one that messages have shown.
+func (l *logEnd) markUncertain(term int) { l.uncertainTerm = max(l.uncertainTerm, l.newest.Term, term) }
 
 // isLast reports whether an entry is known to be the last one of the log.
 func (l *logEnd) isLast(entry Entry) bool {
@@ -73,7 +76,8 @@ func (l *logEnd) isLast(entry Entry) bool {
 	return entry.Term > 0 && (isReceived || isWritten)
 }
 
-func (l *logEnd) receive(request *raftiface.Message) {
+// recordArrival records the arrival of a request that may change the log.
+func (l *logEnd) recordArrival(request *raftiface.Message) {
 	if l.pending > 0 { // The replica may handle the requests in either order.
 		l.confirmed = Entry{}
 	}
@@ -81,8 +85,9 @@ func (l *logEnd) receive(request *raftiface.Message) {
 	l.offered = newerOf(l.offered, lastOf(request))
 }
 
-// send accounts for the entries that a leader appends and never sends. It may even crash before its first heartbeat.
-func (l *logEnd) send(request *raftiface.Message) {
+// recordRequest records a request from the replica. A leader may append entries that it never sends, and a candidate
+// may win and crash before its first heartbeat, so both raise the upper bound l.newest to their term.
+func (l *logEnd) recordRequest(request *raftiface.Message) {
 	if request.Kind == raftiface.MessageRequestVote || isReplication(request) {
 		// A new leader may append a no-op entry.
 		l.uncertainTerm = max(l.uncertainTerm, request.Term-1)
@@ -99,7 +104,9 @@ func (l *logEnd) send(request *raftiface.Message) {
 	}
 }
 
-func (l *logEnd) answer(x *exchange) {
+// recordReply records the replica's reply to a request about its log. An unreadable reply counts as a possible change
+// of the log.
+func (l *logEnd) recordReply(x *exchange) {
 	l.pending = max(0, l.pending-1)
 	if l.pending == 0 {
 		l.offered = Entry{}
@@ -111,7 +118,7 @@ func (l *logEnd) answer(x *exchange) {
 	}
 
 	l.newest = newerOf(l.newest, lastOf(&x.Message))
-	l.doubtWritten(x.Term)
+	l.markUncertain(x.Term)
 	l.confirmed = Entry{}
 	if x.isAppended() {
 		l.hasRejectedLastEntry = false

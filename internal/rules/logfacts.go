@@ -8,6 +8,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// This file has the detectors for replication and snapshots; see facts.go.
+
 const (
 	// longPause is far longer than a working leader leaves a lagging follower without entries.
 	longPause = 2 * time.Second
@@ -15,7 +17,8 @@ const (
 	manyRetries = 5
 )
 
-// commitsEarlierTerm detects [raftiface.FactCommitsEarlierTerm].
+// commitsEarlierTerm detects [raftiface.FactCommitsEarlierTerm]. If a commit index violates Commit Quorum although a
+// quorum has stored the entry, the entry must be from an earlier term (§5.4.2, Figure 8).
 func commitsEarlierTerm(v *failureTrace) bool {
 	invalid := v.invalidMessage()
 	if invalid == nil {
@@ -39,7 +42,7 @@ func sentSuccessorsLog(v *failureTrace) bool {
 // receivedSuccessorsLog detects [raftiface.FactSendsSuccessorsLog] at a follower that has applied an entry of a later
 // term than its own.
 func receivedSuccessorsLog(v *failureTrace) bool {
-	return slices.ContainsFunc(v.Involved(), func(replica int) bool {
+	return slices.ContainsFunc(v.InvolvedReplicas(), func(replica int) bool {
 		return slices.ContainsFunc(v.receivedBy(replica), func(x *exchange) bool {
 			return x.carriesLog() && x.Term == v.status[replica].Term && lastOf(&x.Message).Term > x.Term &&
 				v.isFromSuccessor(x.message)
@@ -47,8 +50,8 @@ func receivedSuccessorsLog(v *failureTrace) bool {
 	})
 }
 
-// isFromSuccessor reports whether the sender of a request already had entries of a later leader. It may have been
-// elected again itself.
+// isFromSuccessor reports whether the sender of a request may already have had entries of a later term than the
+// request's, either from a later leader or because it was elected again itself.
 func (v *failureTrace) isFromSuccessor(m *trace.Message) bool {
 	request := latest(v.sent, func(x *exchange) bool { return x.message == m })
 	if request == nil {
@@ -62,7 +65,9 @@ func (v *failureTrace) isFromSuccessor(m *trace.Message) bool {
 	})
 }
 
-// backtracksByOne detects [raftiface.FactBacktracksByOne].
+// backtracksByOne detects [raftiface.FactBacktracksByOne]. It counts the consecutive indexes that the follower has
+// rejected within its own log. Those conflicts must account for more than half of the steps that cause the performance
+// warning.
 func backtracksByOne(v *failureTrace) bool {
 	last := latest(v.received, func(x *exchange) bool { return x.end == v.now && x.isRejected() })
 	if last == nil {
@@ -125,7 +130,8 @@ func (v *failureTrace) endsAfterRejection(requests []*exchange) bool {
 	return rejected.isRejected() && isPipelined && v.now-last.begin > longPause
 }
 
-// stopsAfterRejection detects [raftiface.FactStopsAfterRejection] at the current leader.
+// stopsAfterRejection detects [raftiface.FactStopsAfterRejection] at the current leader. The follower must still answer
+// heartbeats, which rules out the network as the cause.
 func stopsAfterRejection(v *failureTrace) bool {
 	leader := v.leader()
 	if leader < 0 || v.Rules.models[leader].hasUnjustifiedRejection() {
@@ -156,13 +162,14 @@ func (v *failureTrace) replicatesToQuorum(leader int) bool {
 }
 
 // hasUnjustifiedRejection reports whether a follower is stuck since it rejected a request that follows its last entry.
-// That is a bug of its own, whichever known mechanism it sets off.
+// That rejection is a separate bug, so no known issue may excuse its consequences.
 func (m *model) hasUnjustifiedRejection() bool {
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.end.hasRejectedLastEntry })
 }
 
-// hangsAfterRejection detects [raftiface.FactStopsAfterRejection] at a replica that was deposed, but still
-// sends the heartbeats of its old term to that follower.
+// hangsAfterRejection detects [raftiface.FactStopsAfterRejection] at a deposed leader, which still sends the heartbeats
+// of its old term to the follower that rejected its request. The blocked pipeline must also explain the failure: the
+// excess messages, the missing votes, or a former leader that is stuck.
 func hangsAfterRejection(v *failureTrace) bool {
 	blocked := v.blockedPipelines()
 	return slices.ContainsFunc(blocked, func(p pipeline) bool {
@@ -217,11 +224,13 @@ func (v *failureTrace) keepsFromVoting(p pipeline) bool {
 // canElectDespite reports whether the running and connected replicas that no blocked pipeline keeps from voting are a
 // quorum of every configuration that may be in use.
 func (v *failureTrace) canElectDespite(blocked []pipeline, m *model) bool {
-	var free []int
+	var free []int // the running voters that would grant a vote
 	applied := m.members.latest().index
 	for replica, status := range v.status {
-		isHeld := slices.ContainsFunc(blocked, func(p pipeline) bool { return p.to == replica && v.keepsFromVoting(p) })
-		if status.Up && !isHeld && v.Rules.models[replica] == m && m.members.latest().members.Votes(replica) {
+		followsOldLeader := slices.ContainsFunc(blocked, func(p pipeline) bool {
+			return p.to == replica && v.keepsFromVoting(p)
+		})
+		if status.Up && !followsOldLeader && v.Rules.models[replica] == m && m.members.latest().members.Votes(replica) {
 			free = append(free, replica)
 			applied = min(applied, status.Applied)
 		}
@@ -247,18 +256,19 @@ func (v *failureTrace) answeredHeartbeat(leader, follower int, begin, end time.D
 	})
 }
 
-// backsOff detects [raftiface.FactBacksOff]. The pause must have ended after the last fault or repair, which is when
-// the slow recovery began.
+// backsOff detects [raftiface.FactBacksOff]: a long pause after manyRetries failed requests, during which the follower
+// answered a heartbeat. Only the time since the last link change or restart counts, because the slow recovery began
+// then.
 func backsOff(v *failureTrace) bool {
 	leader := v.leader()
 	if leader < 0 {
 		return false
 	}
 
-	var repaired time.Duration
+	var recoveryStart time.Duration
 	for _, e := range v.past {
 		if (e.Kind == trace.LinkChanged || e.Kind == trace.Booted) && e.At < v.now-longPause {
-			repaired = e.At
+			recoveryStart = e.At
 		}
 	}
 
@@ -267,7 +277,7 @@ func backsOff(v *failureTrace) bool {
 		failures := 0
 		for i, x := range requests {
 			if failures >= manyRetries {
-				since := max(repaired, requests[i-1].begin)
+				since := max(recoveryStart, requests[i-1].begin)
 				if x.begin-since > longPause && v.answeredHeartbeat(leader, follower, since, x.begin) {
 					return true
 				}
@@ -281,7 +291,8 @@ func backsOff(v *failureTrace) bool {
 	return false
 }
 
-// installsOlderSnapshot detects [raftiface.FactInstallsOlderSnapshot].
+// installsOlderSnapshot detects [raftiface.FactInstallsOlderSnapshot]. It looks for a snapshot from a current leader
+// that ends before an index which the follower had already applied.
 func installsOlderSnapshot(v *failureTrace) bool {
 	violation := v.violation()
 	if violation == nil {
@@ -298,7 +309,7 @@ func installsOlderSnapshot(v *failureTrace) bool {
 	})
 }
 
-// markRejections adds the facts about a follower that keeps rejecting a leader's entries.
+// markRejections records the mechanisms that explain why a follower keeps rejecting a leader's entries.
 func (o *obstacles) markRejections(follower int, r rejectionStreak) {
 	if r.requests < manyIgnored && r.snapshots < manyIgnored || o.hasUnjustifiedRejection() {
 		return
@@ -310,6 +321,7 @@ func (o *obstacles) markRejections(follower int, r rejectionStreak) {
 	}
 
 	f := o.replicas[follower]
+	// At most one accepted membership change can be in the log without having been sent.
 	wasInLog := f.longestLog+min(f.pendingChanges, 1) >= r.prev.Index || f.snapshotIndex() > r.prev.Index
 	if r.snapshots > 0 && r.hasEntries && r.prev.Index <= r.installed && wasInLog {
 		o.mark(raftiface.FactRejectsAfterSnapshot)

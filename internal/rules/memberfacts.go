@@ -8,7 +8,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// markMembers adds the facts about membership changes that keep the connected replicas from electing a leader.
+// This file has the detectors for membership changes; see facts.go.
+
+// markMembers records the mechanisms by which a membership change keeps the connected replicas from electing a leader.
 func (o *obstacles) markMembers() {
 	for i := range o.replicas {
 		if o.Connected[i] && o.isUnknownCandidate(i) {
@@ -23,7 +25,8 @@ func (o *obstacles) markMembers() {
 	}
 }
 
-// campaigns reports whether a replica has recently asked for votes or pre-votes.
+// campaigns reports whether a replica has recently sent a request. In a cluster without a leader, that is a request for
+// votes or pre-votes.
 func (o *obstacles) campaigns(replica int) bool {
 	return o.Now-o.replicas[replica].requestedAt < o.ElectionTimeout/2
 }
@@ -40,7 +43,8 @@ func (o *obstacles) isUnknownCandidate(candidate int) bool {
 		o.current.Quorum(isConnected) && !o.current.Quorum(knows)
 }
 
-// withheldVote reports whether a replica was recently asked by a voter in a term in which it has voted for nobody.
+// withheldVote reports whether a replica has recently received a vote request from a current voter, but has voted for
+// nobody in that term.
 func (o *obstacles) withheldVote(replica int) bool {
 	r := o.replicas[replica]
 	for b, request := range r.voteRequests {
@@ -60,8 +64,8 @@ func (o *obstacles) awaitsOwnRemoval(replica int) bool {
 	return o.current.Votes(replica) && !o.campaigns(replica) && slices.ContainsFunc(o.members.changes, removesItself)
 }
 
-// waitsForRemovedLeader reports whether a candidate still counts the last leader as a voter, although that one is
-// removed, and has a longer log than the candidate.
+// waitsForRemovedLeader reports whether a candidate still counts the removed last leader as a voter. If that leader has
+// a longer log, it never grants its vote (§5.4.1).
 func (o *obstacles) waitsForRemovedLeader(candidate int) bool {
 	if len(o.leaders) == 0 || !o.current.Votes(candidate) || !o.campaigns(candidate) {
 		return false
@@ -72,7 +76,8 @@ func (o *obstacles) waitsForRemovedLeader(candidate int) bool {
 	return isShorter && !o.current.Votes(last) && o.members.at(o.applied(candidate)).Votes(last)
 }
 
-// formerVoterDisrupts detects [raftiface.FactFormerVoterDisrupts].
+// formerVoterDisrupts detects [raftiface.FactFormerVoterDisrupts]. This is the disruptive server of the thesis, section
+// 4.2.3. The function counts the recent terms that a vote request from such a replica has ended.
 func formerVoterDisrupts(v *failureTrace) bool {
 	const window = manyLeaders * shortLeadership
 
@@ -94,14 +99,15 @@ func formerVoterDisrupts(v *failureTrace) bool {
 		members := v.Rules.models[x.from].members
 		isUnaware := !members.at(applied).Votes(x.from) && members.at(v.status[x.from].Applied).Votes(x.from)
 		if x.Kind == raftiface.MessageRequestVote && isUnaware && x.Term > x.ownTerm && led[x.ownTerm] {
-			delete(led, x.ownTerm)
+			delete(led, x.ownTerm) // Count each term once.
 			deposed++
 		}
 	}
 	return deposed >= manyLeaders/2
 }
 
-// snapshotRevertsMembers detects [raftiface.FactSnapshotRevertsMembers].
+// snapshotRevertsMembers detects [raftiface.FactSnapshotRevertsMembers]. The leader must have forgotten the latest
+// configuration, and its votes must be a quorum of the previous one.
 func snapshotRevertsMembers(v *failureTrace) bool {
 	invalid := v.invalidMessage()
 	if invalid == nil {
@@ -125,17 +131,18 @@ func snapshotRevertsMembers(v *failureTrace) bool {
 	return v.hasReverted(leader, current.index) && previous.members.Quorum(func(i int) bool { return voted[i] })
 }
 
-// A reversion follows whether a snapshot has made a replica forget the configuration at some index.
+// A reversion tracks whether a snapshot has made a replica forget the configuration at some index.
 type reversion struct {
 	hasStored bool  // the replica's log has reached that index
 	stored    Entry // its entry there, if a request has shown it
-	isActive  bool
+	isActive  bool  // the replica has fallen back to the older configuration
 	// isDurable means that the replica's snapshot may cover the index and still have the older configuration. Otherwise
 	// a restart finds the later one in the log.
 	isDurable bool
 }
 
-// hasReverted reports whether a snapshot keeps a replica from using the configuration at an index.
+// hasReverted reports whether a snapshot keeps a replica from using the configuration at an index. It replays the trace
+// for all replicas, because an affected replica passes the older configuration on in its own snapshots.
 func (v *failureTrace) hasReverted(replica, index int) bool {
 	all := make([]reversion, v.Replicas)
 	for _, e := range v.past {
@@ -156,6 +163,8 @@ func (v *failureTrace) hasReverted(replica, index int) bool {
 	return all[replica].isActive
 }
 
+// accept updates the state of a follower that has accepted AppendEntries or InstallSnapshot. index is the log index of
+// the configuration.
 func (r *reversion) accept(request *raftiface.Message, sender reversion, index int) {
 	switch {
 	case request.Kind == raftiface.MessageAppendEntries:
@@ -178,7 +187,8 @@ func (r *reversion) accept(request *raftiface.Message, sender reversion, index i
 	}
 }
 
-// acknowledgedBeforeWipe detects [raftiface.FactAcknowledgedBeforeWipe].
+// acknowledgedBeforeWipe detects [raftiface.FactAcknowledgedBeforeWipe]. The leader's matchIndex for the replica has
+// survived the loss of its disk, so the leader sends a commit index beyond the end of the replica's new log.
 func acknowledgedBeforeWipe(v *failureTrace) bool {
 	for _, wipe := range v.events(trace.Wiped) {
 		acknowledged := map[int]int{} // the highest index before the wipe, by term

@@ -16,7 +16,8 @@ import (
 type configurations struct {
 	applied []configuration // by any replica, by rising index; the first is that of the start
 	changes []change        // that were requested and may still be applied
-	// areDecoded means that they come from the entries in messages (wire.go). Then a committed one counts as applied.
+	// areDecoded means that the configurations come from the entries in messages (wire.go). Then a committed one counts
+	// as applied.
 	areDecoded bool
 }
 
@@ -115,6 +116,7 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 		return !change.refused &&
 			(change.to.Equal(members) || members.Joint() && slices.Equal(change.to.Voters, members.Voters))
 	})
+	// Keep a change whose joint configuration was applied, because its final one is still to come.
 	if !members.Joint() {
 		first++
 	}

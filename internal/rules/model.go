@@ -117,10 +117,10 @@ type ackKind struct {
 	ownTermOnly bool // count only entries created in that term, which a quorum suffices to commit (§5.4.2)
 }
 
-func newModel(shown []State, memories []*instanceVars, members raftiface.Membership) *model {
+func newModel(shown []State, vars []*instanceVars, members raftiface.Membership) *model {
 	m := &model{
 		shown:        shown,
-		vars:         memories,
+		vars:         vars,
 		members:      newConfigurations(members),
 		wellPlaced:   map[int]int{},
 		leaders:      map[int]*leader{},
@@ -247,8 +247,8 @@ func (m *model) claimedCommit(of *raftiface.Message) int {
 	return max(of.Commit-m.commitOffset, of.Last.Index)
 }
 
-// isReplication reports whether a message contains entries or a snapshot. Only leaders send AppendEntries, but a
-// follower may send its snapshot on behalf of the leader.
+// isReplication reports whether a message is AppendEntries, including a heartbeat, or InstallSnapshot. Only leaders
+// send AppendEntries, but a follower may send its snapshot on behalf of the leader.
 func isReplication(m *raftiface.Message) bool {
 	return m.Kind == raftiface.MessageAppendEntries || m.Kind == raftiface.MessageInstallSnapshot
 }

@@ -32,8 +32,8 @@ type Conditions struct {
 	Connected []bool // by replica, whether it runs and is connected
 	IsSlow    []bool // by replica, whether the scenario delays its service; may be nil
 	Awaited   int    // the index of a command that the replicas should apply, or 0
-	// Quiet is the time of the last fault or repair.
-	Quiet time.Duration
+	// FaultsEndedAt is when a fault was last injected or healed, or when an allowed outage ends.
+	FaultsEndedAt time.Duration
 	// Heartbeat and ElectionTimeout are the longest times of a correct replica.
 	Heartbeat, ElectionTimeout time.Duration
 }
@@ -55,7 +55,7 @@ func (c *Checker) Obstacles(now Conditions) (e Explanation) {
 		e.Kinds = append(e.Kinds, o.kinds...)
 		e.Line = cmp.Or(e.Line, o.line)
 		if e.Line == "" {
-			e.SharedCause = cmp.Or(e.SharedCause, o.lead)
+			e.SharedCause = cmp.Or(e.SharedCause, o.sharedCause)
 		}
 	}
 	return e
@@ -82,8 +82,8 @@ func (c *Checker) newObstacles(m *model, now Conditions) *obstacles {
 // find runs all analyses. The first one that adds a fact supplies [Failure.SharedCause].
 func (o *obstacles) find() {
 	analyses := []struct {
-		lead string
-		run  func()
+		sharedCause string
+		run         func()
 	}{
 		{"later term", o.findLaterTerms},
 		{string(ElectionQuorum), o.findUnelected},
@@ -97,8 +97,8 @@ func (o *obstacles) find() {
 
 	for _, analysis := range analyses {
 		analysis.run()
-		if o.lead == "" && len(o.facts) > 0 {
-			o.lead = analysis.lead
+		if o.sharedCause == "" && len(o.facts) > 0 {
+			o.sharedCause = analysis.sharedCause
 		}
 	}
 }
@@ -110,10 +110,11 @@ type obstacles struct {
 	safety  *safetyChecker       // nil for a service
 	current raftiface.Membership // the latest configuration that any replica has applied
 	facts   []string
-	kinds   []raftiface.FactKind // of the facts that have one
+	kinds   []raftiface.FactKind // the mechanisms that a known issue can name
 
-	lead, line string // see [Failure]
-	hasBlamed  bool   // a fact names an assignment
+	sharedCause string // see [Failure.SharedCause]
+	line        string // see [Failure.Line]
+	hasBlamed   bool   // a fact names an assignment
 
 	unelected   func(replica, term int) []string // see [Checker.unelected]
 	votesUnread bool                             // then the model lacks votes that a candidate received
@@ -132,7 +133,7 @@ func (o *obstacles) addBlame(b blame) {
 	}
 }
 
-// mark records that a fact of a kind was found.
+// mark records a mechanism for [Failure.Kinds], which lets a known issue excuse the failure.
 func (o *obstacles) mark(kind raftiface.FactKind) { o.kinds = append(o.kinds, kind) }
 
 // leads reports whether a replica is connected and leader.
@@ -153,7 +154,7 @@ func (o *obstacles) applied(replica int) int {
 	return o.safety.replicas[replica].position.Index
 }
 
-// observedTerm returns the term of the command that was first applied at an index, or 0 if it is not known.
+// termOf returns the term of the command that was first applied at an index, or 0 if it is not known.
 func (o *obstacles) termOf(index int) int {
 	if o.safety != nil {
 		for _, e := range o.safety.command(o.safety.applied[index].Text).accepted {

@@ -289,6 +289,6 @@ func TestOnlyLeadersAfterTheFaultsAreMany(t *testing.T) {
 	}
 	now := Conditions{Now: 2 * manyLeaders * time.Second, Connected: make([]bool, 3)}
 	require.Equal(t, "no stable leader", l.checker.Obstacles(now).SharedCause)
-	now.Quiet = now.Now - 3*time.Second
+	now.FaultsEndedAt = now.Now - 3*time.Second
 	require.Empty(t, l.checker.Obstacles(now).SharedCause)
 }

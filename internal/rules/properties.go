@@ -49,7 +49,7 @@ const (
 	ReadIndex            Property = "Read Index"
 )
 
-// Rules for messages, which follow from Figure 2 of the paper. The messages are also checked for
+// Protocol invariants, which follow from Figure 2 of the paper. The messages are also checked for
 // some of the properties above; [Rules] returns all.
 const (
 	OneVote             Property = "One Vote"
@@ -77,10 +77,10 @@ func WatchRules() []Property {
 	return []Property{WatchStart, WatchOrder, WatchCompleteness, WatchAgreement, WriteOnce, LoggedWrites}
 }
 
-// Properties that scenarios, clients and the simulator check.
+// Properties that scenarios, clients and the simulator check. The table [properties] defines each of them.
 const (
 	Linearizability Property = "Linearizability"
-	// Unsimulated is a failure after a program has used what raftcheck lacks.
+	// Unsimulated is a failure after a program has used something unsupported, such as a syscall.
 	Unsimulated Property = "Not Simulated"
 	// ResourceLimit means that a run needed more CPU time, real time or memory than it may have.
 	ResourceLimit Property = "Resource Limit"
@@ -88,7 +88,7 @@ const (
 	NoSanitizerReport Property = "Sanitizer Report"
 	// ClientError means that the user's client of a program has ended, is silent, or has written an invalid reply.
 	ClientError Property = "Client Error"
-	// Undecided is never a pass: Porcupine gave up.
+	// Undecided means that the linearizability checker, Porcupine, ran out of time. It never counts as a pass.
 	Undecided        Property = "Undecided"
 	ElectionLiveness Property = "Election Liveness"
 	CommitLiveness   Property = "Commit Liveness"
@@ -96,12 +96,14 @@ const (
 	Heartbeats       Property = "Heartbeats"
 	Progress         Property = "Progress"
 	ServiceLiveness  Property = "Service Liveness"
-	EqualCopies      Property = "Equal Copies"
-	EqualStates      Property = "Equal States"
-	Recovery         Property = "Recovery"
-	ClerkResult      Property = "Clerk Result"
-	MutualExclusion  Property = "Mutual Exclusion"
-	Speed            Property = "Speed"
+	// EqualCopies requires each server's local copy of the data to converge on what clients read.
+	EqualCopies     Property = "Equal Copies"
+	EqualStates     Property = "Equal States"
+	Recovery        Property = "Recovery"
+	ClerkResult     Property = "Clerk Result"
+	MutualExclusion Property = "Mutual Exclusion"
+	Speed           Property = "Speed"
+	// Claim is an assertion that is specific to one scenario.
 	Claim            Property = "Claim"
 	Efficiency       Property = "Efficiency"
 	RecoveryTime     Property = "Recovery Time"
@@ -109,20 +111,24 @@ const (
 	ContractMake     Property = "Make"
 	ContractApplyMsg Property = "ApplyMsg"
 	ContractRPC      Property = "RPC"
-	ContractStuck    Property = "Stuck"
-	ContractLeak     Property = "Goroutine Leak"
-	ContractMemory   Property = "Memory"
-	Feature          Property = "Feature"
-	ContractProgram  Property = "Program"
-	SharedState      Property = "Shared State"
-	ServerError      Property = "Server Error"
-	NoPanic          Property = "Panic"
-	// NoExit needs -raft.isolate.
+	// ContractStuck is a deadlock, a busy loop or a call that does not return.
+	ContractStuck  Property = "Stuck"
+	ContractLeak   Property = "Goroutine Leak"
+	ContractMemory Property = "Memory"
+	Feature        Property = "Feature"
+	// ContractProgram means that the test describes the program wrongly, so the program is not to blame.
+	ContractProgram Property = "Program"
+	SharedState     Property = "Shared State"
+	// ServerError means that a server of a program exited by itself.
+	ServerError Property = "Server Error"
+	NoPanic     Property = "Panic"
+	// NoExit is violated by os.Exit. Detecting it needs -raft.isolate or the runtime of raftcheck exact.
 	NoExit Property = "Exit"
 	// NoRace needs -raft.isolate; without it, a data race fails the test.
 	NoRace  Property = "Data Race"
 	Harness Property = "Harness"
-	// Expectation and UnmatchedChange need -raft.change.
+	// Expectation means that a run went differently because of -raft.change or an omitted fault, and
+	// UnmatchedChange that a change had nothing to act on.
 	Expectation     Property = "Unmet Expectation"
 	UnmatchedChange Property = "Unmatched Change"
 )

@@ -7,6 +7,10 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// This file has the detectors for stale results of ReadIndex; see facts.go. Before it answers, a leader must confirm
+// with a quorum that it has not been deposed (thesis, section 6.4). Each detector finds one flaw in that step.
+// In a [trace.Read] event, Since is the time of the call and At the time of the return.
+
 // deposedRead returns the read that failed the run, and the term that its replica led. It returns false unless the read
 // was right for that term, and missed only what a later leader has committed.
 func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
@@ -37,7 +41,8 @@ func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
 	return read, term, read.Kind == trace.Read && wasDeposed && !missesOwnEntry
 }
 
-// countsEarlierReplies detects [raftiface.FactCountsEarlierReplies].
+// countsEarlierReplies detects [raftiface.FactCountsEarlierReplies]. A reply to a request from before the read does not
+// prove that the replica was still leader when the read began.
 func countsEarlierReplies(v *failureTrace) bool {
 	read, term, ok := v.deposedRead()
 	if !ok {
@@ -49,7 +54,8 @@ func countsEarlierReplies(v *failureTrace) bool {
 	return v.isQuorum(read.From, confirmations) && slices.ContainsFunc(confirmations, isEarlier)
 }
 
-// countsNonVoters detects [raftiface.FactCountsNonVoters].
+// countsNonVoters detects [raftiface.FactCountsNonVoters]. It looks for a configuration in which the confirming members
+// are as many as a majority of the voters, but are not a quorum.
 func countsNonVoters(v *failureTrace) bool {
 	read, term, ok := v.deposedRead()
 	if !ok {
@@ -88,7 +94,7 @@ func (v *failureTrace) mayKnow(leader, term int, members raftiface.Membership) b
 	elected := m.leaders[term].event.At
 
 	requests := slices.DeleteFunc(v.events(trace.Asked), func(e trace.Event) bool { return !e.Members.Equal(members) })
-	if len(requests) == 0 { // It was decoded from a message, or is a step towards a requested one.
+	if len(requests) == 0 { // The configuration was decoded from a message, or is a step towards a requested one.
 		return true
 	}
 	return slices.ContainsFunc(requests, func(e trace.Event) bool {
@@ -113,7 +119,8 @@ func (v *failureTrace) confirmationsOf(read trace.Event, term int) []*exchange {
 	})
 }
 
-// readsUnconfirmed detects [raftiface.FactUnconfirmedRead].
+// readsUnconfirmed detects [raftiface.FactUnconfirmedRead]. The leader has relied on a lease (thesis, section 6.4.1):
+// it answered at once, knew of no successor, and had recently heard from a quorum.
 func readsUnconfirmed(v *failureTrace) bool {
 	read, term, ok := v.deposedRead()
 	if !ok {

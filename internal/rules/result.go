@@ -23,7 +23,7 @@ type Result struct {
 	// NotReached says why the scenario did not reach its target state. It is "" if the scenario did.
 	NotReached string
 	// FaultsInEffect is the number of faults that took effect: a node crashed, a link was cut, a save was delayed.
-	// Repairs, skipped faults and crash points that no save reached do not count.
+	// Healing, skipped faults and crash points that no save reached do not count.
 	FaultsInEffect int
 	// Guarantees says how often probes have checked each guarantee.
 	Guarantees map[string]int
@@ -43,7 +43,7 @@ type Result struct {
 	// abandoned run is not checked.
 	History checker.History
 	Check   checker.Result
-	// Rules has the first violation of the rules.
+	// Rules is the final state of the checker, including its first violation and its models.
 	Rules Checker
 
 	// Messages and Bytes are what the replicas sent. Commits is the number of log indexes at

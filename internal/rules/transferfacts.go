@@ -9,11 +9,14 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+// This file has the detectors for leadership transfers; see facts.go. In a transfer, the leader brings the target's
+// log up to date and sends it TimeoutNow, upon which the target starts an election (thesis, section 3.10).
+
 // A Transfer is a request to transfer leadership that a replica has accepted.
 type Transfer struct {
 	At   time.Duration
-	From int
-	To   int
+	From int // the leader
+	To   int // the target
 }
 
 // isTimeoutNow reports whether the request asks its receiver to start an election (thesis, section 3.10). The message
@@ -23,9 +26,10 @@ func (x *exchange) isTimeoutNow() bool {
 		strings.Contains(strings.ToLower(strings.ReplaceAll(x.message.Method, "_", "")), "timeoutnow")
 }
 
-// obeysLateTimeoutNow detects [raftiface.FactObeysLateTimeoutNow].
+// obeysLateTimeoutNow detects [raftiface.FactObeysLateTimeoutNow]. A delayed TimeoutNow reaches its target in a later
+// term, and the target's election disrupts that term.
 func obeysLateTimeoutNow(v *failureTrace) bool {
-	involved := v.Involved()
+	involved := v.InvolvedReplicas()
 	timeoutNow := latest(v.received, func(x *exchange) bool {
 		return x.isTimeoutNow() && (involved == nil || x.to == involved[0])
 	})
@@ -60,7 +64,8 @@ func obeysLateTimeoutNow(v *failureTrace) bool {
 	return v.leader() >= 0 && !slices.ContainsFunc(v.past, isLaterFault)
 }
 
-// heartbeatCancelsTimeoutNow detects [raftiface.FactHeartbeatCancelsTimeoutNow] for the last transfer.
+// heartbeatCancelsTimeoutNow detects [raftiface.FactHeartbeatCancelsTimeoutNow] for the last transfer. The target has
+// handled a heartbeat concurrently with TimeoutNow and has not campaigned since, so the old leader remains.
 func heartbeatCancelsTimeoutNow(v *failureTrace) bool {
 	timeoutNow := latest(v.received, (*exchange).isTimeoutNow)
 	if timeoutNow == nil || timeoutNow.end == never || timeoutNow.from != v.leader() {
@@ -99,7 +104,8 @@ func transferOvertakesEntries(v *failureTrace) bool {
 	})
 }
 
-// transferNeverEnded detects [raftiface.FactTransferNeverEnded].
+// transferNeverEnded detects [raftiface.FactTransferNeverEnded]. It looks for a transfer that the current leader
+// accepted after its last TimeoutNow, and whose target never caught up.
 func transferNeverEnded(v *failureTrace) bool {
 	leader := v.leader()
 	if leader < 0 || !v.hasReplies {
@@ -147,7 +153,8 @@ func (v *failureTrace) leftWaiting(t Transfer, term int) bool {
 	return v.endsAfterRejection(requests) || !slices.ContainsFunc(recent, (*exchange).isAppended)
 }
 
-// transferTargetLost detects [raftiface.FactTransferTargetLost].
+// transferTargetLost detects [raftiface.FactTransferTargetLost]. It looks for a target that lost the election which
+// TimeoutNow started, heard from the winner during that same election, and still competes for votes.
 func transferTargetLost(v *failureTrace) bool {
 	if v.leader() >= 0 {
 		return false
@@ -181,9 +188,11 @@ func transferTargetLost(v *failureTrace) bool {
 // competesForVotes reports whether a replica has campaigned since a given time, and has lately answered another
 // candidate. Without a leader, the only requests that do not replicate the log are those for votes and pre-votes.
 func (v *failureTrace) competesForVotes(replica int, since time.Duration) bool {
-	const lately = 2 * longPause // several election timeouts, because requests may be lost
+	const recentWindow = 2 * longPause // several election timeouts, because requests may be lost
 
 	asksForVote := func(x *exchange) bool { return !isReplication(&x.Message) && x.begin >= since }
-	answered := filter(v.receivedBy(replica), func(x *exchange) bool { return v.now-lately <= x.end && x.end <= v.now })
+	answered := filter(v.receivedBy(replica), func(x *exchange) bool {
+		return v.now-recentWindow <= x.end && x.end <= v.now
+	})
 	return slices.ContainsFunc(v.sentBy(replica), asksForVote) && slices.ContainsFunc(answered, asksForVote)
 }

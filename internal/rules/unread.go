@@ -53,7 +53,7 @@ type readability struct {
 	unread messageParts
 	// sawOther means that a request or datagram was read as MessageOther.
 	sawOther bool
-	// requests means that an AppendEntries had entries.
+	// sawEntries means that an AppendEntries had entries.
 	sawEntries bool
 	// sawAckWithoutIndex means that a datagram acknowledged entries without an index.
 	sawAckWithoutIndex bool
@@ -318,7 +318,8 @@ func (c *Checker) noteOmissions() {
 }
 
 // IncompleteRules returns the rules that were not checked, wholly or in part, because messages or fields could not be
-// read. [Checker.Unread] names these. Off is for the Checker of a [Result]. It omits the rules that the run ignored.
+// read. [Checker.Unread] names these. Call it only on the Checker of a [Result]. It omits the rules that the run
+// ignored.
 func (c *Checker) IncompleteRules() (off []Property) {
 	for _, r := range rules {
 		isOff := c.hasStopped(r) || r.reads&c.readability.unread != 0 ||

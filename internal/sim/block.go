@@ -14,7 +14,7 @@ import (
 // A BlockKind selects the messages that [Sim.Block] holds back.
 type BlockKind string
 
-// These are the forms. A message that raftcheck cannot read has no entries.
+// These are the kinds of blocks. A message that raftcheck cannot read counts as having no entries.
 const (
 	BlockAll      BlockKind = "all"     // all messages
 	BlockOutbound BlockKind = "from"    // messages from the victims
@@ -32,7 +32,7 @@ const (
 	BlockVoters BlockKind = "voters"
 )
 
-// BlockKinds lists all forms.
+// BlockKinds lists all kinds of blocks.
 var BlockKinds = []BlockKind{
 	BlockAll, BlockOutbound, BlockInbound, BlockEntries, BlockOthers, BlockRequests, BlockFirst, BlockVoters,
 }
@@ -55,20 +55,20 @@ var Fates = []Fate{Deliver, Trickle, Lose, Shuffle, Keep}
 // Block holds back messages between the victims and the other replicas, including messages in flight. Only one block
 // is active at a time, so Block ends the previous one, and earlier decides what happens to the messages that it held.
 // The first victim becomes [Roles.Victim].
-func (s *Sim) Block(victims []int, form BlockKind, earlier Fate) {
+func (s *Sim) Block(victims []int, kind BlockKind, earlier Fate) {
 	s.Step()
 	switch {
-	case form == BlockVoters:
+	case kind == BlockVoters:
 		victims = s.minoritySide(victims)
-	case form == BlockRequests && len(s.victims) > 0 && s.victims[0] == victims[0]:
+	case kind == BlockRequests && len(s.victims) > 0 && s.victims[0] == victims[0]:
 		victims = s.victims
 	}
 
-	text := fmt.Sprintf("block %v: the network holds back "+formTexts[form]+". %[2]s", victims, earlier.describe())
+	text := fmt.Sprintf("block %v: the network holds back "+blockTexts[kind]+". %[2]s", victims, earlier.describe())
 	s.injectNow(fault{kind: "block", nodes: victims, text: text}, func() {
 		s.triggers.setVictim(victims[0])
 		countFault := s.countFaultOnce()
-		holds := form.gate(victims, s.Roles().Leader)
+		holds := kind.gate(victims, s.Roles().Leader)
 		s.victims = victims
 		s.setGate(func(from, to int, m *trace.Message) bool {
 			involvesClient := max(from, to) >= s.Size()
@@ -133,8 +133,8 @@ func (s *Sim) setGate(gate labrpc.Gate, earlier Fate) {
 	})
 }
 
-// formTexts say which messages wait. Each is a format for the victims.
-var formTexts = map[BlockKind]string{
+// blockTexts say which messages wait. Each is a format for the victims.
+var blockTexts = map[BlockKind]string{
 	BlockAll: "all messages between %[1]v and the others", BlockVoters: "all messages between %[1]v and the others",
 	BlockOutbound: "messages from %[1]v to the others", BlockInbound: "messages from the others to %[1]v",
 	BlockEntries:  "entries and snapshots between %[1]v and the others",
@@ -150,7 +150,7 @@ func (f Fate) describe() string {
 	}[f]
 }
 
-// gate returns a function that reports whether a block of this form holds back a message.
+// gate returns a function that reports whether a block of this kind holds back a message.
 func (f BlockKind) gate(victims []int, leader int) labrpc.Gate {
 	firsts := map[messageKind]*trace.Message{} // The network calls a gate under its lock.
 	return func(from, to int, m *trace.Message) bool {
@@ -180,7 +180,7 @@ func (f BlockKind) gate(victims []int, leader int) labrpc.Gate {
 	}
 }
 
-// A messageKind is what the form [BlockFirst] tells apart.
+// A messageKind is a class of messages, of which [BlockFirst] holds back the first.
 type messageKind struct {
 	from, to   int
 	method     string

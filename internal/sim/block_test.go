@@ -58,6 +58,6 @@ func TestForms(t *testing.T) {
 			got += map[bool]string{true: "W", false: "."}[form.gate([]int{0, 1}, 2)(m.from, m.to, m.Message)]
 		}
 		require.Equal(t, want, got, form)
-		require.NotEmpty(t, formTexts[form])
+		require.NotEmpty(t, blockTexts[form])
 	}
 }

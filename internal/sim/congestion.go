@@ -25,7 +25,7 @@ const livelockCopies = 6
 // unusedCopies replaces livelockCopies for snapshots that arrive in one message, where one copy should be enough.
 const unusedCopies = 3
 
-// fastLink is a gigabit per second, in bytes.
+// fastLink is the bandwidth of a link after congestion is relieved, in bytes per second (1 Gbit/s).
 const fastLink = 125_000_000
 
 // A transfer describes the deliveries of one snapshot by one leader since a fault was last injected or healed.
@@ -41,14 +41,15 @@ type transfer struct {
 
 // An inbound records the large snapshots that a node has received. It is guarded by sizes.mu.
 type inbound struct {
-	term     int // the highest one in a message that the node has sent
+	term     int // the highest term in any message that the node has sent
 	transfer transfer
 	// unused has the arrival times of whole snapshots from any current leader, since the node last installed one and
 	// since a fault was last injected or healed.
 	unused []time.Duration
 }
 
-// recordTerm records the term of a message that a node sends.
+// recordTerm records the term of a message that a node sends, so that recordTransfer can recognize snapshots from
+// deposed leaders, which the node is right to ignore.
 func (s *Sim) recordTerm(e trace.Event) {
 	m := e.Message.Raft
 	if m == nil || m.Kind == raftiface.MessageOther || e.From >= s.Size() {
@@ -211,9 +212,10 @@ func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 	return f
 }
 
-// ConfirmWithPadding returns the result of a seed, given a run that failed under ballast and its repetition with
-// [Config.PadsSnapshots]. A cluster that gets through the second run was only misled about the size of its snapshots.
-// isExcused means that the second run has a failure that does not count.
+// ConfirmWithPadding chooses the result of a seed from two runs. first failed or warned with ballast, which only
+// simulates large snapshots (see sizes.go), and padded is its rerun with [Config.PadsSnapshots]. A cluster that passes
+// the rerun was merely misled about the size of its snapshots. isExcused means that the rerun has a failure that does
+// not count. The function may modify first.Failure.
 func ConfirmWithPadding(first, padded *rules.Result, isExcused bool) *rules.Result {
 	const rerun = "a second run, with snapshots that really had this size, "
 	f := padded.Failure
@@ -243,7 +245,8 @@ func ConfirmWithPadding(first, padded *rules.Result, isExcused bool) *rules.Resu
 	return first
 }
 
-// leaveUnconfirmed withholds the verdict on a livelock under ballast.
+// leaveUnconfirmed marks a livelock as a possible artifact of ballast, so that the run has no verdict. reason completes
+// the phrase "There is no verdict, because".
 func leaveUnconfirmed(f *rules.Failure, reason string) {
 	f.External = true
 	f.What = append(f.What, "this is a bug unless your timeout for a snapshot follows its size, in which case it "+

@@ -31,13 +31,14 @@ func (d *Deadline) Left() time.Duration {
 	return d.end - now
 }
 
-// Missed reports whether no time is left.
+// Missed reports whether the deadline has passed. Like [Deadline.Left], it first relieves any congestion, which extends
+// the deadline.
 func (d *Deadline) Missed() bool { return d.Left() <= 0 }
 
 // Renew moves the deadline to a timeout from now, unless it is later already.
 func (d *Deadline) Renew(timeout time.Duration) { d.end = max(d.end, d.sim.Now()+timeout) }
 
-// Total returns the whole time that was granted.
+// Total returns the time from the creation of the deadline to its end, including extensions.
 func (d *Deadline) Total() time.Duration { return d.end - d.begin }
 
 // Await waits until a condition holds, and reports whether it did before the deadline.

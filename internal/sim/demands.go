@@ -2,8 +2,8 @@ package sim
 
 import "slices"
 
-// A Demand is something that the code under test must cope with in any run, although no action of the scenario asks
-// for it. [Config.Waived] turns demands off.
+// A Demand is a background stress that the simulator applies without any action of the scenario. A test lists in
+// [Config.Waived] the demands that its system under test need not withstand.
 type Demand string
 
 // These are the demands.
@@ -19,5 +19,5 @@ const (
 // Demands lists all demands.
 var Demands = []Demand{LimitedBandwidth, RepeatedSnapshots, DelayedLocks}
 
-// Demands reports whether the run makes a demand.
+// Demands reports whether a demand applies to the run, that is, whether it is not waived.
 func (c Config) Demands(d Demand) bool { return !slices.Contains(c.Waived, d) }

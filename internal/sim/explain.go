@@ -42,7 +42,7 @@ func (s *Sim) Explain(r *rules.Result) *rules.Failure {
 		r.ExplainMechanisms(),
 	)
 	if known := s.config.Implementation.Known; len(known) > 0 {
-		f.Logged = f.Quoted(known, s.loggedNear(r))
+		f.Logged = f.MatchingLogLines(known, s.loggedNear(r))
 	}
 	return f
 }
@@ -52,7 +52,7 @@ func (s *Sim) loggedNear(r *rules.Result) []string {
 	if s.system.LoggedNear != nil {
 		return s.system.LoggedNear(r)
 	}
-	return r.LoggedBefore(2*s.ElectionTimeout(), r.Involved())
+	return r.LoggedBefore(2*s.ElectionTimeout(), r.InvolvedReplicas())
 }
 
 // A failureState is captured at the moment of a failure, because killing the replicas destroys this information.

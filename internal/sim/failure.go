@@ -229,7 +229,7 @@ func (s *Sim) Guard(f func()) {
 func (s *Sim) Obstacles(among ...int) rules.Explanation {
 	now := rules.Conditions{
 		Now: s.Now(), Heartbeat: s.Heartbeat(), ElectionTimeout: s.ElectionTimeout(),
-		Quiet: time.Duration(s.outageEnd.Load()),
+		FaultsEndedAt: time.Duration(s.outageEnd.Load()),
 	}
 	for i := range s.nodes {
 		now.Connected = append(now.Connected, s.Connected(i) && (len(among) == 0 || slices.Contains(among, i)))

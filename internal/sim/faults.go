@@ -261,7 +261,7 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	})
 }
 
-// SlowStorage makes every save of a node take up to d, drawn uniformly. 0 undoes it. If the
+// SlowStorage makes every save of a node take a random time below d. A d of 0 heals the fault. If the
 // implementation declares UnlockedSaves, Save waits. Otherwise the node is cut off from the
 // network for this time.
 func (s *Sim) SlowStorage(node int, d time.Duration) {

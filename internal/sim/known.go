@@ -8,7 +8,10 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// IsExcused reports whether a known issue has the evidence for the failure of a run.
+// A run reports only one failure, and passes if a known issue excuses that failure. The functions in this file keep
+// an excused failure from hiding an unexcused one in the same run.
+
+// IsExcused reports whether a declared known issue matches r.Failure, which must not be nil.
 func (s *Sim) IsExcused(r *rules.Result) bool {
 	known := s.config.Implementation.Known
 	if len(known) == 0 {
@@ -18,8 +21,8 @@ func (s *Sim) IsExcused(r *rules.Result) bool {
 	return isExcused
 }
 
-// checkHistory checks the client history. Its violation usually replaces a crash or a lack of progress as the failure
-// of the run, but not if a known issue would then excuse a run whose other failure counts.
+// checkHistory checks the client history for linearizability. A violation usually replaces a crash or a liveness
+// failure as the result of the run, except if the violation is excused and the earlier failure is not.
 func (s *Sim) checkHistory(r *rules.Result) {
 	before := *r
 	r.CheckHistory()
@@ -31,15 +34,16 @@ func (s *Sim) checkHistory(r *rules.Result) {
 	s.checkRestOfHistory(r)
 }
 
-// checkRestOfHistory replaces an excused failure by a contradiction that counts, if the history has one. The checker
-// stops at the first contradiction, so each excused one is set aside before the next check.
+// checkRestOfHistory replaces an excused failure with an unexcused violation of linearizability, if the history has
+// one. The checker stops at the first violation, so the function removes the operations of each excused one and checks
+// again.
 func (s *Sim) checkRestOfHistory(r *rules.Result) {
 	if r.Check.Verdict != checker.Illegal || !s.IsExcused(r) {
 		return
 	}
 
 	// An earlier violation, such as a wrong read index, accounts for the results that clients got from it. A server
-	// that cannot start gives none.
+	// that cannot start returns no results, so a violation of Recovery accounts for none.
 	causesWrongAnswers := r.Failure.Property != rules.Linearizability && r.Failure.Property != rules.Recovery
 	isConsequence := func(wrong *checker.Contradiction) bool {
 		return causesWrongAnswers && wrong != nil && r.Failure.At <= wrong.At
@@ -75,7 +79,7 @@ func withoutContradiction(r *rules.Result) checker.History {
 	return slices.DeleteFunc(slices.Clone(r.History), isAffected)
 }
 
-// preferUnexcused replaces the failure of a run by another finding, which may be nil, if only the former is excused.
+// preferUnexcused replaces r.Failure with other if r.Failure is excused and other is not. Either may be nil.
 func (s *Sim) preferUnexcused(r *rules.Result, other *rules.Failure) {
 	if r.Failure == nil || other == nil || !s.IsExcused(r) {
 		return

@@ -10,14 +10,14 @@ import (
 // violations after it. The first warning becomes the result of a run that has no other failure.
 
 // WarnIfAbove records a warning of [rules.Efficiency] if got is more than limit.
-func (s *Sim) WarnIfAbove(what string, got, limit int) { s.checkCost(what, got, limit, 0) }
+func (s *Sim) WarnIfAbove(what string, got, limit int) { s.warnOfExcess(what, got, limit, 0) }
 
 // CheckIdleMessages is [Sim.WarnIfAbove] for the messages that the leader has sent in the last second without commands.
 func (s *Sim) CheckIdleMessages(got, limit int) {
-	s.checkCost("messages from the leader in an idle second", got, limit, got-limit)
+	s.warnOfExcess("messages from the leader in an idle second", got, limit, got-limit)
 }
 
-func (s *Sim) checkCost(what string, got, limit, excess int) {
+func (s *Sim) warnOfExcess(what string, got, limit, excess int) {
 	s.StopIfFailed()
 	if got > limit {
 		f := s.Failure(rules.Efficiency, fmt.Sprintf("%s: %d, want at most %d", what, got, limit))

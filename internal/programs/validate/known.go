@@ -23,7 +23,7 @@ func (v *Validator) LoggedNear(r *rules.Result) []string {
 		return slices.Concat(r.LoggedBefore(v.outage(r), nil), errorTexts(lastErrors), renames)
 	}
 
-	involved := r.Involved()
+	involved := r.InvolvedReplicas()
 	if involved == nil {
 		involved = within.servers
 	}
