@@ -5,6 +5,8 @@ package devices
 import (
 	"strconv"
 	"syscall"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
 // The kernel chooses from this range of ports for a socket that does not ask for one.
@@ -71,7 +73,9 @@ func (s *Socket) reservePort(a address) (address, syscall.Errno) {
 	return a, 0
 }
 
-// nextEphemeralPort advances to the next unused ephemeral port, and returns it. It returns 0 if all are in use.
+// nextEphemeralPort advances to the next unused ephemeral port, and returns it. If all are in use, it reports a
+// limit and returns 0. Linux might still find a port, because it shares one between TCP and UDP, and between
+// connections to different peers.
 func nextEphemeralPort() int {
 	for range ephemeralPorts {
 		lastPort = (lastPort + 1) % ephemeralPorts
@@ -79,6 +83,9 @@ func nextEphemeralPort() int {
 			return port
 		}
 	}
+
+	ReportLimit(protocol.Harmful, "the program has used all "+strconv.Itoa(ephemeralPorts)+" ephemeral ports of its "+
+		"machine. Unlike Linux, raftcheck does not share such a port between connections")
 	return 0
 }
 
