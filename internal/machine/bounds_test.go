@@ -78,3 +78,11 @@ func TestOutputIsBounded(t *testing.T) {
 		}
 	})
 }
+
+func TestSocketLimitIsReported(t *testing.T) {
+	onBench(t, 1, func(b *bench) {
+		require.Equal(b, "too many open files", b.run("emfile"))
+		b.DismissOptionalLimits()
+		require.Regexp(b, "more than 16384 sockets", b.SuspectLimits(true))
+	})
+}

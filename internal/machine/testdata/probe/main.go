@@ -53,6 +53,7 @@ var probes = map[string]func(){
 	"hidden":  panicWithoutStderr,
 	"elapsed": elapsed,
 	"stale":   staleSocket,
+	"emfile":  exhaustSockets,
 }
 
 func main() { probes[os.Args[1]]() }
@@ -265,4 +266,13 @@ func staleSocket() {
 	}
 	must(net.Listen("unix", "socket"))
 	must(net.Dial("unix", must(filepath.Abs("socket"))))
+}
+
+func exhaustSockets() {
+	for {
+		if _, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0); err != nil {
+			fmt.Println(err)
+			return
+		}
+	}
 }

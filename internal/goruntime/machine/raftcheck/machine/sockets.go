@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"raftcheck/devices"
+	"raftcheck/protocol"
 )
 
 // A socket wakes the goroutines of its descriptors.
@@ -54,6 +55,8 @@ func (s *socket) open() (uintptr, syscall.Errno) {
 		i++
 	}
 	if i == runtime.MachineMaxSockets {
+		devices.ReportLimit(protocol.Harmful, "the program tried to open more than "+
+			strconv.Itoa(runtime.MachineMaxSockets)+" sockets, which failed: a simulated machine has no more")
 		return 0, syscall.EMFILE
 	}
 	if i == len(byDescriptor) {
