@@ -38,7 +38,7 @@ func (a Assignment) Report() {
 	if f := assignments.Load(); f != nil && isExact && !hasAbandoned.Load() {
 		defer func() { _ = recover() }() // Aside panics instead of waiting for a mutex.
 		a.Site = hooks.Stack()
-		hooks.Aside(func() { (*f)(a) })
+		hooks.Isolated(func() { (*f)(a) })
 	}
 }
 

@@ -39,7 +39,7 @@ func EndGoroutine() {
 		isWholeStack := depth < len(callers)
 		entry := entryFrame(callers[:depth])
 		if isWholeStack && entry.function != "" && entry.isForeign() {
-			hooks.Vanish()
+			hooks.ExitGoroutine()
 		}
 	}
 	runtime.Goexit()

@@ -31,5 +31,5 @@
 //
 // Run the tests of this package with the new version. TestVersionsThatFit names the first hunk that does not fit.
 // Change the hunk so that it fits all supported versions. Then run TestRuntime of the subcommand exact and the tests
-// of internal/machine with each version, and update the constant fitting.
+// of internal/machine with each version, and update the constant fallbackVersion.
 package goruntime

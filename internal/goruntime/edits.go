@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// sets has a directory for each set of edits, and one with the edits of all sets.
+// sets embeds a directory for each set of edits, and the directory common, whose edits belong to every set.
 //
 //go:embed common exact machine
 var sets embed.FS

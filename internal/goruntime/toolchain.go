@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// fitting is a version of Go that the edits fit. It replaces versions with another runtime.
-const fitting = "go1.27.5"
+// fallbackVersion is a version of Go to which the edits apply. It is used if they do not apply to the installed one.
+const fallbackVersion = "go1.27.5"
 
 // tested has the versions of Go with which the long tests run.
 var tested = []string{"go1.26", "go1.27"}
@@ -34,23 +34,23 @@ type Toolchain struct {
 // downloads one that fits.
 func Exact(dir string) (*Toolchain, error) { return withEdits("exact", dir) }
 
-// withEdits returns a version of Go that a set of edits fits, with these edits.
+// withEdits applies a set of edits to the installed version of Go, or else to [fallbackVersion].
 func withEdits(set, dir string) (*Toolchain, error) {
 	t, unfit := edit(set, dir)
 	if !errors.Is(unfit, errUnknownRuntime) {
 		return t, unfit
 	}
-	t, err := edit(set, dir, "GOTOOLCHAIN="+fitting, "GOROOT=")
+	t, err := edit(set, dir, "GOTOOLCHAIN="+fallbackVersion, "GOROOT=")
 	if err != nil {
-		return nil, fmt.Errorf("%w\nraftcheck needs %s instead: %w", unfit, fitting, err)
+		return nil, fmt.Errorf("%w\nraftcheck needs %s instead: %w", unfit, fallbackVersion, err)
 	}
-	t.Note = "raftcheck compiles with " + fitting +
+	t.Note = "raftcheck compiles with " + fallbackVersion +
 		", because it does not know the runtime of the installed version of Go. " +
 		"A module whose go.mod asks for a newer version does not build: lower its go line, or update raftcheck"
 	return t, nil
 }
 
-// edit makes the toolchain of the go command that runs with env.
+// edit applies a set of edits to the version of Go that env selects, and writes the changed files to dir.
 func edit(set, dir string, env ...string) (*Toolchain, error) {
 	settings, err := goEnv(env)
 	if err != nil {

@@ -34,19 +34,20 @@ func TestRuntimeOfAnotherVersion(t *testing.T) {
 		t.Setenv("GOMODCACHE", t.TempDir())
 		_, err := Exact(t.TempDir())
 		require.ErrorIs(t, err, errUnknownRuntime)
-		require.ErrorContains(t, err, " once in "+source+", found it 0 times\nraftcheck needs "+fitting+" instead: ")
+		require.ErrorContains(t, err,
+			" once in "+source+", found it 0 times\nraftcheck needs "+fallbackVersion+" instead: ")
 		require.ErrorContains(t, err, "toolchain not available")
 	})
 	t.Run("online", func(t *testing.T) {
 		testenv.Long(t, "downloads a version of Go")
 		toolchain, err := Exact(t.TempDir())
 		require.NoError(t, err)
-		require.Contains(t, toolchain.Note, "raftcheck compiles with "+fitting)
+		require.Contains(t, toolchain.Note, "raftcheck compiles with "+fallbackVersion)
 		command := exec.Command(toolchain.Go, "version")
 		command.Env = append(os.Environ(), toolchain.Env...)
 		version, err := command.Output()
 		require.NoError(t, err)
-		require.True(t, strings.HasPrefix(string(version), "go version "+fitting+" "), "%s", version)
+		require.True(t, strings.HasPrefix(string(version), "go version "+fallbackVersion+" "), "%s", version)
 	})
 }
 
@@ -54,11 +55,12 @@ func TestRuntimeOfAnotherVersion(t *testing.T) {
 func TestErrorOfTheDiskIsNoOtherVersion(t *testing.T) {
 	_, err := Exact(filepath.Join(t.TempDir(), "missing"))
 	require.ErrorIs(t, err, os.ErrNotExist)
-	require.NotContains(t, err.Error(), fitting+" instead")
+	require.NotContains(t, err.Error(), fallbackVersion+" instead")
 }
 
 func TestUntestedVersionGetsNote(t *testing.T) {
-	for _, known := range []string{fitting, "go1.26.0", "go1.27rc1", "go1.26.8 X:nodwarf5", "go1.26.8-X:nodwarf5"} {
+	versions := []string{fallbackVersion, "go1.26.0", "go1.27rc1", "go1.26.8 X:nodwarf5", "go1.26.8-X:nodwarf5"}
+	for _, known := range versions {
 		require.Empty(t, versionNote(known), known)
 	}
 	for _, unknown := range []string{"go1.28rc1", "go1.28.3", "devel go1.28-abcdef"} {

@@ -47,10 +47,10 @@ func RenderUnobserved(content any) (text string) {
 			text = Render(own.value.Interface())
 		}
 	}
-	if hooks.Aside == nil {
+	if hooks.Isolated == nil {
 		render()
 	} else {
-		hooks.Aside(render)
+		hooks.Isolated(render)
 	}
 	return text
 }

@@ -36,9 +36,9 @@ func testBusyUnmount(t *testing.T) {
 			defer f.Close()
 			d.Print = func([]byte) { sleep(10) }
 			d.Fault = func(recorder.Call) syscall.Errno { sleep(2); return 0 }
-			aside := hooks.Aside
-			hooks.Aside = func(compare func()) { sleep(2); aside(compare) }
-			defer func() { hooks.Aside = aside }()
+			isolated := hooks.Isolated
+			hooks.Isolated = func(compare func()) { sleep(2); isolated(compare) }
+			defer func() { hooks.Isolated = isolated }()
 
 			// The test must not print in the bubble, where another goroutine has standard output.
 			var unseen string

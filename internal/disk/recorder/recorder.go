@@ -130,10 +130,10 @@ func (d *Disk) Unmount() (unseen string) {
 	defer comparing.Unlock()
 	isComparing.Store(true)
 	defer isComparing.Store(false)
-	// This may wait for mu, which code in Aside must not.
+	// This may wait for mu, which code in Isolated must not.
 	mapped := d.unmount()
-	// Without Aside, the runtime would mistake the many syscalls for a busy loop, and put the goroutine to sleep.
-	hooks.Aside(func() {
+	// Without Isolated, the runtime would mistake the many syscalls for a busy loop, and put the goroutine to sleep.
+	hooks.Isolated(func() {
 		var err error
 		unseen, err = d.model.Compare(d.root, mapped...)
 		must(err)

@@ -15,18 +15,19 @@ import (
 	"unsafe" // also for go:linkname
 )
 
-// Seed is the state of Go's random choices in a bubble. The changed runtime starts with 1.
+// Seed is the state of the generator behind Go's random choices in a synctest bubble. It starts at 1 in the changed
+// runtime.
 //
 //go:linkname Seed runtime.bubbleSeed
 var Seed uint64
 
-// Node returns the number of the goroutine's node, or 0. It changes the number if the new one is not 0. New goroutines
-// inherit the number.
+// Node assigns the calling goroutine to a node, unless number is 0. It returns the goroutine's node, or 0 for none. New
+// goroutines inherit the node. See [EnterReplica] and [CurrentReplica].
 //
 //go:linkname Node runtime.bubbleNode
 var Node func(number int) int
 
-// Lateness is added to all timers in bubbles.
+// Lateness is added to one-shot timers in bubbles, because real timers always fire a little late.
 //
 //go:linkname Lateness runtime.bubbleLate
 var Lateness time.Duration
@@ -50,10 +51,10 @@ type LockWait struct {
 //go:linkname LockWaits runtime.bubbleWaits
 var LockWaits func() []LockWait
 
-// A Step is the latest thing that a goroutine, or the one that started it, has done at this instant.
+// A Step is the latest action of a goroutine, or of its parent, at the current virtual instant.
 type Step int
 
-// The runtime sets the first two steps.
+// The runtime sets Woke and Called. The hook of [Locking] returns the other steps.
 const (
 	Woke    Step = iota // it has done nothing else
 	Called              // raftcheck has called a handler or another method
@@ -67,36 +68,37 @@ const (
 //go:linkname Locking runtime.bubbleLocking
 var Locking func(f func(at Callers, before Step) Step)
 
-// Aside calls f without affecting the run. The locks of f are not delayed, its calls do not count as a loop,
-// and later code gets the same random numbers as without f. If f locks a mutex that is in use, it panics.
+// Isolated calls f without affecting the run. The locks of f are not delayed, its calls do not count as a busy loop,
+// and later code gets the same random numbers as without f. Locking a mutex that a goroutine of a bubble holds panics.
 //
-//go:linkname Aside runtime.bubbleAside
-var Aside func(f func())
+//go:linkname Isolated runtime.bubbleIsolated
+var Isolated func(f func())
 
-// A Loop is where a goroutine has looped without waiting.
+// A Loop is the location of a busy loop, which the runtime has paused so that virtual time can advance.
 type Loop struct {
-	Start  uintptr // the function of the go statement
-	At     Callers
-	Chance bool // the loop was preempted by a signal, so At is not deterministic
+	Start     uintptr // the function of the go statement
+	At        Callers
+	Preempted bool // the loop was preempted by a signal, so At is not deterministic
 }
 
-// Loops has the first loops that the runtime has found.
+// Loops holds the first busy loops that the runtime has found. Unused elements are zero.
 //
 //go:linkname Loops runtime.bubbleLoops
 var Loops [16]Loop
 
-// Pause asks the runtime to let the running goroutine of a bubble sleep. The runtime then resets it.
+// Pause asks the runtime to put the running goroutine of a bubble to sleep. The watchdog sets it when virtual time
+// stands still, and the runtime clears it.
 //
 //go:linkname Pause runtime.bubblePause
 var Pause bool
 
-// DiskCalls is not 0 for the numbers of the system calls that [DiskCall] makes. The bit 2<<i means that argument i is
-// a pointer. Only Linux has it.
+// DiskCalls is indexed by syscall number. A nonzero element sends that syscall to [DiskCall], and its bit 2<<i marks
+// argument i as a pointer. It only has an effect on Linux.
 //
 //go:linkname DiskCalls syscall.diskCalls
 var DiskCalls [512]uint8
 
-// DiskCall may make a system call in place of package syscall. It reports whether it has. The pointers may point to the
+// DiskCall may make a syscall in place of package syscall. It reports whether it has. The pointers may point to the
 // stack, so they must not be stored on the heap.
 //
 //go:linkname DiskCall syscall.diskCall
@@ -117,10 +119,10 @@ var Panicked func(value any)
 //go:linkname Exited os.bubbleExited
 var Exited func(code int)
 
-// Vanish ends the caller's goroutine without its deferred calls.
+// ExitGoroutine ends the calling goroutine. Unlike runtime.Goexit, it does not run deferred calls.
 //
-//go:linkname Vanish runtime.bubbleVanish
-var Vanish func()
+//go:linkname ExitGoroutine runtime.bubbleExitGoroutine
+var ExitGoroutine func()
 
 // Stopped is true for the numbers of nodes whose timers no longer fire. Their goroutines sleep forever.
 //
@@ -159,7 +161,7 @@ func FramesOf(at []uintptr) iter.Seq[runtime.Frame] {
 	}
 }
 
-// expand is also in Go's unmodified runtime.
+// expand adds the frames of inlined functions to return addresses. It also exists in Go's unmodified runtime.
 //
 //go:linkname expand runtime.pprof_fpunwindExpand
 func expand(dst, src []uintptr) int

@@ -52,7 +52,7 @@ func (p *process) releaseImage() {
 		p.vforkParent.unblock()
 		p.vforkParent = nil
 	}
-	p.allMemory().Unmap()
+	p.allMemory().RecordUnmap()
 	for _, pt := range p.posixTimers.byID { // The order has no effect.
 		p.deletePosixTimer(pt)
 	}

@@ -51,9 +51,9 @@ func (t *thread) mapSharedFile(d *description) result {
 
 	mapping := t.rangeArg()
 	mapping.Address = uintptr(addr)
-	mapping.Unmap() // MAP_FIXED replaces earlier mappings.
+	mapping.RecordUnmap() // MAP_FIXED replaces earlier mappings.
 	prot, offset := t.arg(2), t.arg(5)
-	d.file.Map(mapping, uintptr(offset), uintptr(prot))
+	d.file.RecordMap(mapping, uintptr(offset), uintptr(prot))
 	return executed
 }
 
@@ -76,7 +76,7 @@ func sysMunmap(t *thread) result {
 		return passThrough
 	}
 	if r := t.execute(); r == 0 {
-		memory.Unmap()
+		memory.RecordUnmap()
 	}
 	return executed
 }
@@ -88,7 +88,7 @@ func sysMprotect(t *thread) result {
 		return passThrough
 	}
 	if r := t.execute(); r == 0 {
-		memory.Protect(uintptr(t.arg(2)))
+		memory.RecordProtect(uintptr(t.arg(2)))
 	}
 	return executed
 }
@@ -100,7 +100,7 @@ func sysMremap(t *thread) result {
 		return passThrough
 	}
 	if addr := t.execute(); addr >= 0 {
-		memory.Move(uintptr(addr), uintptr(t.arg(2)))
+		memory.RecordRemap(uintptr(addr), uintptr(t.arg(2)))
 	}
 	return executed
 }

@@ -55,7 +55,7 @@ func (t *thread) updateMsghdr(r devices.Received) {
 	msg.namelen = uint32(len(r.Sender))
 	msg.controllen = 0
 	msg.flags = 0
-	if r.Size > r.Bytes {
+	if r.MessageSize > r.Copied {
 		msg.flags = unix.MSG_TRUNC
 	}
 	copyOut(t, t.arg(1), msg)
@@ -140,8 +140,8 @@ func (t *thread) readSocket(req ioRequest, onReceive func(devices.Received)) res
 		if errno != 0 {
 			return t.transferredOr(fromErrno(errno))
 		}
-		t.scatter(req, data[:received.Bytes])
-		t.call.transferred += received.Bytes
+		t.scatter(req, data[:received.Copied])
+		t.call.transferred += received.Copied
 
 		// Users of EPOLLET take a short read to mean that the socket is empty, so any remaining data is a new edge.
 		if socket.Unread() > 0 {
@@ -149,7 +149,7 @@ func (t *thread) readSocket(req ioRequest, onReceive func(devices.Received)) res
 		}
 
 		needsMore := req.waitsForAll() && socket.IsStream() && t.call.transferred < req.size()
-		if atEOF := received.Bytes == 0; needsMore && !atEOF {
+		if atEOF := received.Copied == 0; needsMore && !atEOF {
 			continue
 		}
 
@@ -157,7 +157,7 @@ func (t *thread) readSocket(req ioRequest, onReceive func(devices.Received)) res
 			onReceive(received)
 		}
 		if req.msgFlags&unix.MSG_TRUNC != 0 {
-			return result(received.Size)
+			return result(received.MessageSize)
 		}
 		return result(t.call.transferred)
 	}

@@ -163,7 +163,7 @@ func (p *process) addChild(pid int) *process {
 			child.installFD(fd, d)
 		}
 	}
-	p.allMemory().CopyTo(child.addressSpace)
+	p.allMemory().RecordFork(child.addressSpace)
 	return child
 }
 

@@ -9,10 +9,10 @@ import _ "unsafe" // for go:linkname
 //go:linkname bubblePanicked
 var bubblePanicked func(value any)
 
-// bubbleVanish is hooks.Vanish.
+// bubbleExitGoroutine is hooks.ExitGoroutine.
 //
-//go:linkname bubbleVanish
-var bubbleVanish func() = goexit1
+//go:linkname bubbleExitGoroutine
+var bubbleExitGoroutine func() = goexit1
 
 // bubbleStopped is hooks.Stopped.
 //
@@ -47,8 +47,8 @@ func (t *timer) setOwner() {
 	}
 }
 
-// function counts a timer that fires, and returns its callback. The timer of a stopped node does not fire again.
-func (t *timer) function() func(any, uintptr, int64) {
+// prepareFire counts a timer that fires, and returns its callback. The timer of a stopped node does not fire again.
+func (t *timer) prepareFire() func(any, uintptr, int64) {
 	if !t.isFake {
 		return t.f
 	}

@@ -13,8 +13,8 @@ type lockWait struct {
 	taken     [4]uintptr
 }
 
-// A lockStep is the latest thing that a goroutine, or the one that started it, has done at an instant.
-// The kind is a hooks.Step.
+// A lockStep is the latest action of a goroutine, or of its parent, and the virtual time of that action. The kind is a
+// hooks.Step.
 type lockStep struct {
 	instant int64
 	kind    int
@@ -36,30 +36,30 @@ var bubbleLocking func(f lockHook) = func(f lockHook) { getg().bubble.locking = 
 // A lockHook is called before a goroutine locks a mutex. It gets the goroutine's step, and returns the new one.
 type lockHook = func(at [4]uintptr, before int) int
 
-// bubbleAside is hooks.Aside.
+// bubbleIsolated is hooks.Isolated.
 //
-//go:linkname bubbleAside
-var bubbleAside func(f func()) = runAside
+//go:linkname bubbleIsolated
+var bubbleIsolated func(f func()) = runIsolated
 
-// runAside calls f, and then restores the random state and the call counts, so that f does not affect the run.
-func runAside(f func()) {
+// runIsolated calls f, and then restores the random state and the call counts, so that f does not affect the run.
+func runIsolated(f func()) {
 	if gp := getg(); gp.bubble != nil {
 		c := callsOf(gp)
 		seed := bubbleSeed
 		instant := c.instant
 		count := c.count
 		hooked := c.hooked
-		aside := c.aside
+		isolated := c.isolated
 		defer func() {
 			bubbleSeed = seed
 			c.instant = instant
 			c.count = count
 			c.hooked = hooked
-			c.aside = aside
+			c.isolated = isolated
 		}()
 
 		c.hooked = true
-		c.aside = true
+		c.isolated = true
 	}
 	f()
 }
@@ -76,7 +76,7 @@ func syncLocking(mutex unsafe.Pointer) *lockHolder {
 	if c.wants != nil { // an RWMutex locks a Mutex, too
 		return useHolder(mutex)
 	}
-	if c.aside && isUsedInBubble(mutex) {
+	if c.isolated && isUsedInBubble(mutex) {
 		panic("raftcheck: this code must not wait for a mutex")
 	}
 	countCall()

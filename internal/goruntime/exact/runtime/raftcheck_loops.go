@@ -21,20 +21,20 @@ const (
 // goroutineCalls is the state that raftcheck adds to each g, as the field calls.
 type goroutineCalls struct {
 	goroutine uint64 // the goid that the state belongs to, because the runtime reuses a g
-	instant   int64  // of the latest calls
+	instant   int64  // the virtual time of the latest countCall
 	count     int    // the calls of countCall since then, or since the last pause
 	loops     bool   // countCall has paused the goroutine before
-	pauses    int    // in a row, without another wait
-	woke      int64  // the end of the last one
+	pauses    int    // consecutive pauses without another wait
+	woke      int64  // the virtual time at which the latest pause ended
 
-	ranLong bool // since it last waited
+	ranLong bool // mustPreempt has asked pauseLoop to pause the goroutine
 	pause   timer
 
-	wants  *lockHolder // of the mutex that it waits for
-	since  int64       // when it called Lock
-	hooked bool        // it is in bubbleLocking or bubbleAside
-	aside  bool        // it is in bubbleAside
-	step   lockStep
+	wants    *lockHolder // the holder of the mutex that the goroutine waits for, or nil
+	since    int64       // when it called Lock
+	hooked   bool        // it is in bubbleLocking or bubbleIsolated
+	isolated bool        // it is in bubbleIsolated
+	step     lockStep
 
 	node int // see bubbleNode
 }
@@ -64,9 +64,9 @@ var bubbleStack func() [8]uintptr = func() (callers [8]uintptr) {
 
 // A goroutineLoop is where a goroutine has looped. It is hooks.Loop.
 type goroutineLoop struct {
-	start  uintptr // the function of the go statement
-	at     [4]uintptr
-	chance bool // the loop was preempted by a signal, so at is not deterministic
+	start     uintptr // the function of the go statement
+	at        [4]uintptr
+	preempted bool // the loop was preempted by a signal, so at is not deterministic
 }
 
 // bubbleLoops has the first loops that were found. It is hooks.Loops.
@@ -74,7 +74,7 @@ type goroutineLoop struct {
 //go:linkname bubbleLoops
 var bubbleLoops [16]goroutineLoop
 
-// callsOf returns the calls of a goroutine in a bubble.
+// callsOf returns the state of a goroutine in a bubble, and resets it if the runtime has reused the g.
 func callsOf(gp *g) *goroutineCalls {
 	c := &gp.calls
 	if c.goroutine != gp.goid {
@@ -85,7 +85,7 @@ func callsOf(gp *g) *goroutineCalls {
 		c.loops = false
 		c.ranLong = false
 		c.hooked = false
-		c.aside = false
+		c.isolated = false
 	}
 	return c
 }
@@ -130,12 +130,12 @@ func countCall() {
 	c.woke = gp.bubble.now
 }
 
-// addLoop records a loop in bubbleLoops. Of several preemptions, it keeps the first. Later pauses follow a short run,
-// which need not be in the loop.
+// addLoop records a loop in bubbleLoops, which has one entry per goroutine function. A preemption does not replace an
+// earlier preemption, because later ones follow a short time slice and may hit code outside of the loop.
 func addLoop(loop goroutineLoop) {
 	for i := range bubbleLoops {
 		if b := &bubbleLoops[i]; b.start == loop.start || b.start == 0 {
-			if !b.chance || !loop.chance {
+			if !b.preempted || !loop.preempted {
 				*b = loop
 			}
 			return
@@ -149,8 +149,8 @@ func addLoop(loop goroutineLoop) {
 //go:linkname bubblePause
 var bubblePause bool
 
-// mustPreempt reports whether the goroutine on a processor has run so long that others run before it continues. The
-// scheduler calls it every 10 ms or more often. If the goroutine loops, mustPreempt lets it pause.
+// mustPreempt reports whether the goroutine on a P has used up its time slice. sysmon calls it at least every 10 ms. If
+// the goroutine is in a busy loop, mustPreempt instead sends the signal that leads to pauseLoop.
 func mustPreempt(pp *p, tick *sysmontick, now int64, again *int) bool {
 	mp := pp.m.ptr()
 	if mp == nil {
@@ -162,8 +162,8 @@ func mustPreempt(pp *p, tick *sysmontick, now int64, again *int) bool {
 	}
 	pause := bubblePause
 	for i := range bubbleLoops {
-		if bubbleLoops[i].chance && bubbleLoops[i].start == gp.startpc {
-			*again++ // looks again soon
+		if bubbleLoops[i].preempted && bubbleLoops[i].start == gp.startpc {
+			*again++ // keeps sysmon from backing off
 			pause = pause || tick.schedwhen+knownLoopTimeSlice <= now
 		}
 	}
@@ -187,7 +187,7 @@ func pauseLoop(gp *g) {
 		return
 	}
 	gp.calls.ranLong = false
-	loop := goroutineLoop{start: gp.startpc, chance: true}
+	loop := goroutineLoop{start: gp.startpc, preempted: true}
 	fpTracebackPCs(unsafe.Pointer(gp.sched.bp), loop.at[:])
 	addLoop(loop)
 	t := &gp.calls.pause

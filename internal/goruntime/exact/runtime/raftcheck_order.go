@@ -8,7 +8,7 @@ const requestsToYield = 10
 // A timeSlice is the time in which the schedtick of a processor stays the same.
 type timeSlice struct {
 	schedtick uint32
-	requests  int // for preemption, that goroutines have received
+	requests  int // the preemption requests received during the slice
 }
 
 // continueSlice is called on the system stack when a goroutine is preempted. If the goroutine continues,
@@ -36,12 +36,12 @@ func continueSlice(gp *g) {
 	}
 }
 
-// joinGlobalQueue puts a goroutine at the end of the global queue if that is the end of the line. It reports whether it
-// has done so.
+// joinGlobalQueue appends a goroutine to the global run queue if that is not empty or the local queue is full, and
+// reports whether it has done so. With one P, the two queues thus form a single FIFO queue.
 //
-// The global queue has goroutines that called Gosched, and those for which the queue of the processor had no room. Go
-// takes one of them at every 61st time slice. That count includes the watchdog and earlier runs, so it varies. In a
-// single line, such goroutines do not change the order of the others.
+// The global queue holds the goroutines that called Gosched or did not fit into the local queue. Unmodified Go takes
+// one of them at every 61st time slice. That count includes the watchdog and earlier runs, so the order of goroutines
+// would vary.
 func joinGlobalQueue(pp *p, gp *g) bool {
 	if gomaxprocs > 1 || sched.runq.empty() && pp.runqtail-pp.runqhead < uint32(len(pp.runq)) {
 		return false

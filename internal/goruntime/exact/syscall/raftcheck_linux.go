@@ -4,10 +4,10 @@ package syscall
 
 import "unsafe"
 
-// These variables are hooks.DiskCalls and hooks.DiskCall. The simulated disk sets them, and makes the system calls on
+// These variables are hooks.DiskCalls and hooks.DiskCall. The simulated disk sets them, and makes the syscalls on
 // its files.
 
-// diskCalls is not 0 for the numbers of these system calls. The bit 2<<i means that argument i is a pointer.
+// diskCalls is not 0 for the numbers of these syscalls. The bit 2<<i means that argument i is a pointer.
 //
 //go:linkname diskCalls
 var diskCalls [512]uint8
@@ -22,7 +22,7 @@ const direct = 1 << 30
 //go:norace
 func isDiskCall(trap uintptr) bool { return trap < uintptr(len(diskCalls)) && diskCalls[trap] != 0 }
 
-// diskArgs are the arguments and results of a system call. The stack may move while diskCall runs, so diskCall gets
+// diskArgs are the arguments and results of a syscall. The stack may move while diskCall runs, so diskCall gets
 // pointers as pointers.
 type diskArgs struct {
 	args     [6]uintptr
@@ -31,7 +31,8 @@ type diskArgs struct {
 	err      Errno
 }
 
-// findPointers must not move the stack. Its frame must be small, also in a build without optimizations.
+// findPointers copies the arguments that are addresses to c.pointers, where Go updates them if the stack moves. The
+// stack must not move before then, so the frame must be small, also in a build without optimizations.
 //
 //go:nosplit
 //go:norace
@@ -44,7 +45,8 @@ func (c *diskArgs) findPointers(trap uintptr) {
 	}
 }
 
-// offer reports whether diskCall has made the call. Otherwise the arguments are valid for the present stack.
+// offer passes the syscall to diskCall, and reports whether that has handled it. The stack may have moved meanwhile, so
+// offer then refreshes the addresses in c.args.
 //
 //go:norace
 //go:noinline

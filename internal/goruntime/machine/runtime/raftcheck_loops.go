@@ -11,7 +11,8 @@ import "unsafe"
 //
 // The second case does not depend on the seed alone, unless all rounds of the loop are equal.
 //
-// The pauses of a loop get longer, and so do its turns. An endless loop thus costs only seconds of CPU time.
+// A turn is the work that a loop does between two pauses. Both grow as the loop goes on, so an infinite loop is
+// detected after only seconds of CPU time.
 const (
 	callsBeforePause = 1 << 16 // the counted calls in one step after which a goroutine is paused
 	callsInKnownLoop = 1 << 10 // replaces callsBeforePause for a goroutine that has looped before
@@ -33,10 +34,10 @@ const (
 // goroutineCalls is the state that raftcheck adds to each g, as the field calls.
 type goroutineCalls struct {
 	goroutine uint64 // the goid that the state belongs to, because the runtime reuses a g
-	step      int64  // of the latest calls
+	step      int64  // the step of the latest countCall
 	count     int    // the calls of countCall since then, or since the last pause
 	loops     bool   // countCall has paused the goroutine before
-	hasWorked bool   // since its latest pause
+	hasWorked bool   // MachineProgress was called since the latest pause
 	pause     timer
 }
 
@@ -88,8 +89,9 @@ func forgetEndedLoop() {
 // MachineProgress records that the goroutine has given work to another one, or to another machine.
 func MachineProgress() { getg().calls.hasWorked = true }
 
-// MachineSent records that the process has sent a packet. A loop that polls may have made that possible, so it is not
-// endless. That does not excuse a loop without calls, because its turns cost too much CPU time.
+// MachineSent records that the process has sent a packet, which restarts the detection of infinite loops: a polling
+// loop may have done that work. A loop that a tick had to interrupt stays suspect, because its turns cost too much CPU
+// time.
 func MachineSent() {
 	if !loop.wasInterrupted {
 		loop.pauses = 0
@@ -150,8 +152,8 @@ func countCall() {
 	loop.isResumed = true
 }
 
-// MachineBeforeLock may be nil. It is called before a goroutine locks a mutex, and may sleep. The number stands for the
-// place in the code.
+// MachineBeforeLock may be nil. It is called before a goroutine locks a mutex, and may sleep. place is a hash of the
+// call site.
 var MachineBeforeLock func(place uintptr)
 
 //go:linkname beforeLock internal/sync.beforeLock
@@ -170,13 +172,13 @@ var (
 	interrupted uintptr // the instruction at the latest tick
 )
 
-// MachineLoops has the first functions in which a goroutine was paused by its CPU time.
+// MachineLoops holds the entry addresses of the first functions that a tick has paused. Unused elements are 0.
 var MachineLoops [16]uintptr
 
-// MachineWatchLoops starts a timer that interrupts this thread after each tick. If the kernel refuses, a loop without
-// calls hangs, and the test reports its stack. Unless it ends loops, all pauses are equal.
-func MachineWatchLoops(ends bool) {
-	detectsEndlessLoops = ends
+// MachineWatchLoops starts a CPU-time timer that interrupts this thread after each tick. If the kernel refuses, a loop
+// without calls hangs, and the test reports its stack. See detectsEndlessLoops for the argument.
+func MachineWatchLoops(detectEndless bool) {
+	detectsEndlessLoops = detectEndless
 	var event sigevent
 	event.notify = _SIGEV_THREAD_ID
 	event.signo = sigPreempt

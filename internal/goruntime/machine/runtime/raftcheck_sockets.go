@@ -14,7 +14,8 @@ var MachinePolls bool
 
 var socketPolls [MachineMaxSockets]*pollDesc
 
-// pollSocket begins or ends the polling of a descriptor, if it is a simulated socket.
+// pollSocket registers the poll descriptor of a simulated socket, or unregisters it if pd is nil. It returns false for
+// a real descriptor, which is left to epoll.
 func pollSocket(fd uintptr, pd *pollDesc) (isSocket bool) {
 	if fd < MachineFirstSocket || fd >= MachineFirstSocket+MachineMaxSockets {
 		return false

@@ -56,7 +56,8 @@ func MachineAwaitIdle() int64 {
 	return nextTimer
 }
 
-// endOfStep returns the goroutine that runs when the scheduler has nothing to do.
+// endOfStep is called when the scheduler has no runnable goroutine. It records the time of the next timer, and returns
+// the goroutine that is parked in MachineAwaitIdle.
 func endOfStep(next int64) *g {
 	gp := stepper.ptr()
 	stepper = 0
@@ -73,6 +74,7 @@ func MachineUnpin() { procUnpin() }
 // MachineRand returns the next random number.
 func MachineRand() uint64 { return rand() }
 
+// awaitSignal parks the calling goroutine until MachineSignal has queued a signal.
 func awaitSignal() {
 	signalled.set(getg())
 	gopark(nil, nil, waitReasonZero, traceBlockGeneric, 1)

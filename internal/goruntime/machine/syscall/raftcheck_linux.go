@@ -8,7 +8,7 @@ import (
 	"unsafe"
 )
 
-// MachineArgs are the arguments of a system call. The stack may move during MachineCall, so each argument that may be
+// MachineArgs are the arguments of a syscall. The stack may move during MachineCall, so each argument that may be
 // an address is a pointer. The others are numbers.
 type MachineArgs struct {
 	Numbers  [6]uintptr
@@ -17,14 +17,14 @@ type MachineArgs struct {
 
 // Package raftcheck/machine sets these functions.
 var (
-	// MachineCall makes all system calls.
+	// MachineCall makes all syscalls.
 	MachineCall func(trap uintptr, args MachineArgs) (uintptr, Errno)
 	// MachineGetenv looks up a variable that the environment lacks.
 	MachineGetenv func(key string) (value string, found bool)
 )
 
-// The kernel maps memory between these addresses. A number in this range does no impact as a pointer, because it is not
-// in the heap.
+// The kernel maps memory between these addresses, so any argument in this range is also kept as a pointer. That is
+// harmless for an integer that does not point into Go's heap.
 const firstAddress, lastAddress = 1 << 16, 1 << 48
 
 //go:nosplit
@@ -42,8 +42,8 @@ func callMachine(trap uintptr, numbers [6]uintptr) (r1 uintptr, err Errno) {
 	return r1, err
 }
 
-// secondResult returns what is in the register of a second result. Linux leaves an argument there, and some programs
-// depend on that.
+// secondResult returns r2, the second result of a syscall. Linux leaves an argument in that register, and some programs
+// depend on it.
 //
 //go:nosplit
 func secondResult(a2, a3 uintptr, err Errno) uintptr {
@@ -55,7 +55,7 @@ func secondResult(a2, a3 uintptr, err Errno) uintptr {
 	return a3
 }
 
-// MachineKernel makes a real system call.
+// MachineKernel makes a real syscall.
 //
 //go:nosplit
 func MachineKernel(trap uintptr, args *MachineArgs) (uintptr, Errno) {

@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// An address is that of a socket. A machine has IPv4 and Unix sockets.
+// An address is the address of an IPv4 socket or a Unix socket.
 type address struct {
 	ip   uint32 // 0 stands for all addresses of the machine
 	port int
@@ -20,18 +20,18 @@ const loopback = 127<<24 | 1
 
 func ownIP() uint32 { return protocol.FirstAddress + uint32(Machine.Number) }
 
-// isOther reports whether an IP address is that of another machine.
-func isOther(ip uint32) bool {
+// isRemoteIP reports whether an IP address is that of another machine.
+func isRemoteIP(ip uint32) bool {
 	return ip != ownIP() && protocol.FirstAddress <= ip && ip < protocol.FirstAddress+uint32(Machine.Count)
 }
 
-// isOwn reports whether an IP address reaches this machine.
-func isOwn(ip uint32) bool { return ip == 0 || ip>>24 == 127 && !isOther(ip) }
+// isLocalIP reports whether an IP address reaches this machine.
+func isLocalIP(ip uint32) bool { return ip == 0 || ip>>24 == 127 && !isRemoteIP(ip) }
 
 // hasFile reports whether the address is a path. The other Unix sockets have no name, or an abstract one.
 func (a address) hasFile() bool { return a.path != "" && a.path[0] != '@' }
 
-// String returns the address for people.
+// String returns a text such as "127.0.1.1:80", or the path of a Unix socket. Records use the same form.
 func (a address) String() string {
 	if a.path != "" {
 		return a.path
@@ -40,7 +40,7 @@ func (a address) String() string {
 	return part(24) + "." + part(16) + "." + part(8) + "." + part(0) + ":" + strconv.Itoa(a.port)
 }
 
-// resolved is like String, but all paths of one Unix socket have the same result.
+// resolved is like String, but returns the canonical path of a Unix socket, so that results can be compared.
 func (a address) resolved() string {
 	if a.hasFile() {
 		if path, err := process.ResolveSocket(a.path); err == 0 {

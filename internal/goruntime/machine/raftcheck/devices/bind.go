@@ -59,7 +59,7 @@ func (s *Socket) reservePath(a address) (address, syscall.Errno) {
 
 // reservePort registers an IPv4 socket, and returns its address. The port 0 is replaced by an ephemeral port.
 func (s *Socket) reservePort(a address) (address, syscall.Errno) {
-	if !isOwn(a.ip) {
+	if !isLocalIP(a.ip) {
 		return a, syscall.EADDRNOTAVAIL
 	}
 	if a.port == 0 {

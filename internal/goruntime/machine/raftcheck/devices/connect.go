@@ -101,7 +101,7 @@ func (s *Socket) Connect(name []byte) syscall.Errno {
 		s.isConnected = true
 		return 0
 	}
-	if isOther(to.ip) { // The peer must be able to answer.
+	if isRemoteIP(to.ip) { // The peer must be able to answer.
 		from = address{ip: ownIP(), port: s.local.port}.String()
 	}
 	s.isDialed = true
@@ -110,7 +110,8 @@ func (s *Socket) Connect(name []byte) syscall.Errno {
 	return syscall.EINPROGRESS
 }
 
-// route returns an error if nothing can be sent to an address. It binds the socket if necessary.
+// route checks that an address is reachable. It also replaces 0.0.0.0 by the loopback address, and binds an unbound
+// IPv4 socket.
 func (s *Socket) route(to *address) syscall.Errno {
 	switch {
 	case s.family == syscall.AF_UNIX:
@@ -125,7 +126,7 @@ func (s *Socket) route(to *address) syscall.Errno {
 			return syscall.EPROTOTYPE
 		}
 		return 0
-	case s.kind == syscall.SOCK_STREAM && !isOwn(to.ip) && !isOther(to.ip):
+	case s.kind == syscall.SOCK_STREAM && !isLocalIP(to.ip) && !isRemoteIP(to.ip):
 		ReportLimit(protocol.Optional, "the program tried to reach "+to.String()+", which failed: "+
 			"the address is outside of the simulation")
 		return syscall.ENETUNREACH
@@ -150,12 +151,12 @@ func (s *Socket) forgetDial() {
 	s.isReadShut = false
 }
 
-// sourceFor returns the IP address that the socket has for a peer.
+// sourceFor returns the source IP address of the packets that the socket sends to a peer.
 func (s *Socket) sourceFor(peer uint32) uint32 {
 	switch {
 	case s.local.ip != 0:
 		return s.local.ip
-	case !isOwn(peer) || peer == ownIP():
+	case !isLocalIP(peer) || peer == ownIP():
 		return ownIP()
 	}
 	return loopback

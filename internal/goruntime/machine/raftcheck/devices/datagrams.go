@@ -18,6 +18,8 @@ const (
 	maxUDPPayload = 65507 // the largest IPv4 packet, less the IP and UDP headers
 )
 
+// sendDatagram sends a UDP or Unix datagram. Only a datagram for another machine goes through the test. A full receive
+// queue drops a UDP datagram, but gives the sender of a Unix datagram EAGAIN.
 func (s *Socket) sendDatagram(data []byte, to address) (uintptr, syscall.Errno) {
 	if err := s.route(&to); err != 0 {
 		return 0, err
@@ -34,14 +36,14 @@ func (s *Socket) sendDatagram(data []byte, to address) (uintptr, syscall.Errno) 
 		receiver.enqueue(s.local, data)
 	case len(data) > maxUDPPayload:
 		return 0, syscall.EMSGSIZE
-	case isOther(to.ip):
+	case isRemoteIP(to.ip):
 		Report(protocol.DatagramArgs{
 			LocalPort:  int64(s.local.port),
 			RemoteIP:   int64(to.ip),
 			RemotePort: int64(to.port),
 			Data:       data,
 		}.Record())
-	case !isOwn(to.ip):
+	case !isLocalIP(to.ip):
 		ReportHarmlessLimit("the program sent a datagram to " + to.String() + ", which was lost: " +
 			"the address is outside of the simulation")
 	default:
@@ -54,7 +56,8 @@ func (s *Socket) sendDatagram(data []byte, to address) (uintptr, syscall.Errno) 
 	return uintptr(len(data)), 0
 }
 
-// receiveDatagram gives a datagram of UDP to a socket with the address. It reports whether there is one.
+// receiveDatagram delivers a UDP datagram, and reports whether any socket is bound to its destination. If several
+// sockets share the port, the sender's port selects one.
 func receiveDatagram(from, to address, data []byte) bool {
 	var receivers []*Socket
 	for _, s := range byPort[to.port] {
@@ -76,7 +79,7 @@ func (s *Socket) enqueue(from address, data []byte) {
 	}
 }
 
-// nextDatagram returns the oldest datagram.
+// nextDatagram returns the oldest datagram, and removes it from the queue unless peeks is set.
 func (s *Socket) nextDatagram(peeks bool) (d datagram, err syscall.Errno) {
 	switch {
 	case s.err != 0:

@@ -11,7 +11,7 @@ import (
 
 // disk is the state of the disk.
 var disk struct {
-	device   uint64 // the real one
+	device   uint64 // the host's st_dev of the machine's directory
 	syncTime time.Duration
 	isFull   bool  // because of an injected fault
 	failIn   int64 // counts down the writes and syncs until one fails; 0 means none
@@ -96,20 +96,21 @@ func countTowardFault() bool {
 	return disk.failIn == 0
 }
 
-// Unsupported returns the error of a file system that lacks a feature, and names it in the result.
+// Unsupported reports a file system feature as a limit of the simulation, and returns err.
 func Unsupported(feature string, err syscall.Errno) syscall.Errno {
 	ReportLimit(protocol.Optional, "the program used "+feature+", which failed: a simulated disk does not support this")
 	return err
 }
 
-// RefuseChange returns the error for a change outside of the machine's directory.
+// RefuseChange reports an attempt to change a file outside of the machine's directory, and returns EROFS.
 func RefuseChange(path string) syscall.Errno {
 	ReportLimit(protocol.Optional, "the program tried to change "+path+", which failed: a server may only change "+
 		"files in its own directory. Give it a relative path")
 	return syscall.EROFS
 }
 
-// ReportDirChange reports a change of directories. Only a rename and a link have an old path.
+// ReportDirChange reports a change of directory entries. old is the source of a rename or link, the target of a
+// symbolic link, and otherwise "".
 func ReportDirChange(kind protocol.Kind, old, path string) {
 	Report(protocol.DirChangeArgs{Kind: kind, OldPath: old, Path: path, Caller: process.Caller()}.Record())
 }

@@ -1,6 +1,6 @@
 // Package devices has the sockets and the disk of a simulated machine, on the side of its process. It has two users:
 // the standard library of a Go program, which has it as raftcheck/devices, and the supervisor of any other program.
-// Both translate system calls into its functions.
+// Both translate syscalls into its functions.
 //
 //	link.go      the records from and to the test
 //	sockets.go   TCP, UDP and Unix sockets, with options.go and addresses.go

@@ -17,7 +17,7 @@ type File struct {
 
 	number int64  // in records
 	inode  uint64 // the real inode number
-	users  int    // a reference count: the open file description and each mapping
+	refs   int    // a reference count: the open file description and each mapping
 }
 
 var (
@@ -25,11 +25,12 @@ var (
 	writes int64 // number of writes so far
 )
 
-// Opened reports a file that the program has opened, with its path on the disk. The caller is its first user.
+// Opened reports that the program has opened the file with a path on the disk. The caller owns one reference, and must
+// call [File.Release].
 func Opened(fd uintptr, path string, flags uintptr, isNew bool) *File {
 	opened++
 	st := stat(fd)
-	f := &File{Flags: flags, number: opened, inode: st.Ino, users: 1}
+	f := &File{Flags: flags, number: opened, inode: st.Ino, refs: 1}
 	Report(protocol.OpenArgs{
 		File:   f.number,
 		IsNew:  isNew,
@@ -47,10 +48,10 @@ func Opened(fd uintptr, path string, flags uintptr, isNew bool) *File {
 	return f
 }
 
-// Release ends one use of the file.
+// Release drops a reference. After the last one, the test forgets the file's number.
 func (f *File) Release() {
-	f.users--
-	if f.users == 0 {
+	f.refs--
+	if f.refs == 0 {
 		Report(protocol.ReleasedArgs{File: f.number}.Record())
 	}
 }
@@ -133,10 +134,11 @@ func (f *File) syncPages(offset, length uintptr, start SyncStart, onlyData bool)
 	}.Record())
 }
 
-// A SyncStart says when a sync has begun. The sync does not cover later writes.
+// A SyncStart is the number of writes before a sync began. The sync does not cover later writes.
 type SyncStart int64
 
-// BeginSync begins a sync of a file, or of all files if f is nil. [SyncDuration] passes before its end.
+// BeginSync begins a sync of a file, or of all files if f is nil. The caller must let [SyncDuration] pass, and then
+// call [File.EndSync].
 func (f *File) BeginSync() SyncStart {
 	for _, m := range mappings {
 		if f == nil || f.inode == m.inode {
@@ -146,7 +148,8 @@ func (f *File) BeginSync() SyncStart {
 	return SyncStart(writes)
 }
 
-// EndSync only reports the sync, because the real files need not survive anything.
+// EndSync makes the writes before start durable on the simulated disk, unless an injected fault makes it fail. The real
+// file is not synced. onlyData selects fdatasync.
 func (f *File) EndSync(start SyncStart, onlyData bool) syscall.Errno {
 	switch {
 	case f == nil:

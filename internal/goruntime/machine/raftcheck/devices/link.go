@@ -10,15 +10,16 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// A Process has the functions in which the kinds of process differ.
+// A Process holds the callbacks through which this package reaches its user: the runtime of a Go program, or a
+// supervisor.
 type Process struct {
-	// Kernel makes a real system call on a descriptor. If p is not nil, it is the second argument in place of a.
+	// Kernel makes a real syscall on a descriptor. If p is not nil, it is the second argument in place of a.
 	Kernel func(trap, fd uintptr, p unsafe.Pointer, a, b, c uintptr) (uintptr, syscall.Errno)
 	// Random returns the next seeded random number.
 	Random func() uint64
 	// Wall returns the wall clock, in nanoseconds since the Unix epoch.
 	Wall func() int64
-	// Caller returns the number of the [protocol.Caller] that makes the present call.
+	// Caller returns the ID of the stack trace of the current syscall. See [protocol.CallerArgs].
 	Caller func() int64
 	// Sent is called for each record that becomes a packet.
 	Sent func(protocol.Kind)
@@ -44,7 +45,8 @@ var Machine struct {
 // maxOutboxSize is the number of bytes of records after which a process lets the test catch up.
 const maxOutboxSize = 32 << 20
 
-// Start connects the process to its test. It returns the further variables of the environment.
+// Start maps the memory that the process shares with the test. It returns the environment variables that are kept
+// there; see [protocol.Boxes].
 func Start(p Process) (environ protocol.Box, err error) {
 	for fd := protocol.Wake; fd <= protocol.Crash; fd++ {
 		syscall.CloseOnExec(fd)
@@ -61,22 +63,23 @@ func Start(p Process) (environ protocol.Box, err error) {
 	return environ, nil
 }
 
-// signal is the byte in the pipes from and to the test.
-var signal byte
+// pipeByte is the buffer for the single bytes that go through the pipes [protocol.Wake] and [protocol.Done].
+var pipeByte byte
 
 // HandOver adds a last record, and lets the test read the outbox.
 func HandOver(r protocol.Record) {
 	outbox.Append(r)
-	process.Kernel(syscall.SYS_WRITE, protocol.Done, unsafe.Pointer(&signal), 0, 1, 0)
+	process.Kernel(syscall.SYS_WRITE, protocol.Done, unsafe.Pointer(&pipeByte), 0, 1, 0)
 }
 
-// awaitTest returns the next byte of the test. The whole process waits meanwhile.
+// awaitTest blocks the whole process until the test resumes it, clears the outbox, and returns the test's answer. It
+// exits if the test has ended.
 func awaitTest() byte {
 	for {
-		n, err := process.Kernel(syscall.SYS_READ, protocol.Wake, unsafe.Pointer(&signal), 0, 1, 0)
+		n, err := process.Kernel(syscall.SYS_READ, protocol.Wake, unsafe.Pointer(&pipeByte), 0, 1, 0)
 		if n == 1 {
 			outbox.Clear()
-			return signal
+			return pipeByte
 		}
 		if err != syscall.EINTR {
 			process.Kernel(syscall.SYS_EXIT_GROUP, 0, nil, 0, 0, 0) // The test has ended.
@@ -125,7 +128,7 @@ func Report(r protocol.Record) {
 	if r.Kind == protocol.Data || r.Kind == protocol.Datagram || r.Kind == protocol.Dial {
 		process.Sent(r.Kind)
 	}
-	if outbox.Size() > maxOutboxSize && Machine.Count > 0 { // The test of a confined process knows no interruptions.
+	if outbox.Size() > maxOutboxSize && Machine.Count > 0 { // A confined process must not interrupt a step.
 		askTest(protocol.Record{Kind: protocol.Waiting})
 	}
 }
@@ -148,7 +151,7 @@ func RandomDuration(d time.Duration) time.Duration {
 	return 1 + time.Duration(process.Random()%uint64(max(d, 1)))
 }
 
-// FillRandom gives p the next bytes of the seed.
+// FillRandom fills p with seeded random bytes.
 func FillRandom(p []byte) {
 	for i := range p {
 		p[i] = byte(process.Random())

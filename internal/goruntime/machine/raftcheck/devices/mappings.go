@@ -8,23 +8,25 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// No system call shows how mapped memory changes a file. The test finds these changes by comparing the real files with
+// No syscall shows how mapped memory changes a file. The test finds these changes by comparing the real files with
 // its simulated disk. So the process must not run ahead of the test where the power can fail.
 
 // hasUntrackedWrites is true after the first writable mapping of a file, and after [ExpectUntrackedWrites].
 var hasUntrackedWrites bool
 
-// ExpectUntrackedWrites is called before code runs whose calls do not reach this package.
+// ExpectUntrackedWrites must be called before C code runs, because its syscalls bypass this package.
 func ExpectUntrackedWrites() { hasUntrackedWrites = true }
 
-// BeforeChange lets the power fail before a change of a file or a directory.
+// BeforeChange must be called before a real file or directory is changed. If there may be untracked writes, it waits
+// for the test, which may cut the power at this point.
 func BeforeChange() {
 	if hasUntrackedWrites {
 		askTest(protocol.Record{Kind: protocol.Changing})
 	}
 }
 
-// reportSync reports a sync. The power can fail just before it and just after it.
+// reportSync reports a completed sync. If there may be untracked writes, it waits for the test, which may cut the power
+// just before or just after the sync.
 func reportSync(r protocol.Record) {
 	Report(r)
 	if hasUntrackedWrites {
@@ -32,7 +34,8 @@ func reportSync(r protocol.Record) {
 	}
 }
 
-// A Range is a range of addresses.
+// A Range is a range of virtual addresses. Its Record methods only update this package's list of file mappings, after
+// the kernel has changed the memory itself.
 type Range struct {
 	// Space tells apart the address spaces of a machine with several processes.
 	Space           int
@@ -51,7 +54,8 @@ var mappings []*mapping
 
 func wholePages(length uintptr) uintptr { return (length + pageSize - 1) &^ (pageSize - 1) }
 
-// overlap returns the part of the file that a range has. The length is 0 if they have nothing in common.
+// overlap returns the file offset and the length of the part of the mapping that lies in r. The length is 0 if there is
+// none.
 func (m *mapping) overlap(r Range) (offset, common uintptr) {
 	from := max(r.Address, m.Address)
 	to := min(r.Address+wholePages(r.Length), m.Address+m.Length)
@@ -70,22 +74,23 @@ func (r Range) each(f func(m *mapping)) {
 	}
 }
 
-// HasFile reports whether a part of the range is the memory of a file.
+// HasFile reports whether the range overlaps a shared mapping of a file on the disk.
 func (r Range) HasFile() (has bool) {
 	r.each(func(*mapping) { has = true })
 	return has
 }
 
-// Map is called after a shared mapping of the file has been made.
-func (f *File) Map(r Range, offset, access uintptr) {
-	f.users++
+// RecordMap records a new shared mapping of the file. access holds the PROT flags.
+func (f *File) RecordMap(r Range, offset, access uintptr) {
+	f.refs++
 	r.Length = wholePages(r.Length)
 	mappings = append(mappings, &mapping{File: f, Range: r, offset: offset})
-	r.Protect(access)
+	r.RecordProtect(access)
 }
 
-// Protect is called after mprotect.
-func (r Range) Protect(access uintptr) {
+// RecordProtect records an mprotect with the PROT flags in access. A mapping that was writable once stays marked,
+// because it may still have dirty pages.
+func (r Range) RecordProtect(access uintptr) {
 	r.each(func(m *mapping) {
 		if m.writer == 0 && access&syscall.PROT_WRITE != 0 {
 			m.writer = process.Caller()
@@ -95,8 +100,8 @@ func (r Range) Protect(access uintptr) {
 	})
 }
 
-// Move is called after mremap.
-func (r Range) Move(address, length uintptr) {
+// RecordRemap records that mremap has given the range a new address and length.
+func (r Range) RecordRemap(address, length uintptr) {
 	r.each(func(m *mapping) {
 		m.offset += r.Address - m.Address
 		m.Address = address
@@ -104,18 +109,19 @@ func (r Range) Move(address, length uintptr) {
 	})
 }
 
-// CopyTo is called after a fork has made another address space.
-func (r Range) CopyTo(space int) {
+// RecordFork copies the mappings in the range to the address space of a new child process.
+func (r Range) RecordFork(space int) {
 	r.each(func(m *mapping) {
 		copied := *m
 		copied.Space = space
-		m.users++
+		m.refs++
 		mappings = append(mappings, &copied)
 	})
 }
 
-// Unmap is called when the range has lost its memory.
-func (r Range) Unmap() {
+// RecordUnmap forgets the mappings that lie entirely in the range, after passing their changes to the simulated disk. A
+// mapping that is only partly unmapped stays in the list.
+func (r Range) RecordUnmap() {
 	left := mappings[:0]
 	for _, m := range mappings {
 		if _, common := m.overlap(r); common == m.Length {
@@ -128,7 +134,7 @@ func (r Range) Unmap() {
 	mappings = left
 }
 
-// adopt lets the simulated disk take the changes of the memory as writes.
+// adopt asks the test to copy the changes of a writable mapping to the simulated disk, as unsynced writes.
 func (m *mapping) adopt() {
 	if m.writer != 0 {
 		askTest(protocol.AdoptArgs{File: m.number, Caller: m.writer}.Record())

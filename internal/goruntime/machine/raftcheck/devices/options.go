@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// An option is an option of a socket.
+// An option identifies a socket option, as in setsockopt.
 type option struct{ level, name uintptr }
 
 var (
@@ -25,8 +25,8 @@ var (
 	userTimeout   = option{syscall.SOL_TCP, _TCP_USER_TIMEOUT}
 )
 
-// defaults has the options that a machine knows, with their values on Linux. Those without a variable change nothing
-// that the simulated network has.
+// defaults holds the supported options with their default values on Linux. The options in the second group are only
+// stored, and have no effect on the simulated network.
 var defaults = map[option]int32{
 	reuseAddress:  0,
 	reusePort:     0,
@@ -104,7 +104,8 @@ func (s *Socket) Option(level, name uintptr) []byte {
 	return appendLittleEndian(nil, value, 4)
 }
 
-// reportOptions gives the test the options of a connection. The kernel applies them, also while the process is paused.
+// reportOptions sends the options of a connection to the test. The test runs keep-alive and the timeouts, because they
+// must go on while the process is paused.
 func (s *Socket) reportOptions() {
 	if !s.hasConnection() {
 		return
@@ -122,7 +123,7 @@ func (s *Socket) reportOptions() {
 	Report(protocol.SocketRecord(protocol.SetOptions, s.number, o.Bytes()))
 }
 
-// canShare reports whether the socket may have the address that another one has.
+// canShare reports whether SO_REUSEPORT or SO_REUSEADDR lets the socket bind to the address of another one.
 func (s *Socket) canShare(other *Socket) bool {
 	both := func(o option) bool { return s.option(o) != 0 && other.option(o) != 0 }
 	return both(reusePort) || both(reuseAddress) && !other.isListening

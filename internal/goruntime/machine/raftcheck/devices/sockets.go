@@ -44,8 +44,8 @@ type Socket struct {
 
 var (
 	byNumber    = map[int64]*Socket{}
-	byPort      = map[int][]*Socket{}  // that are bound
-	byPath      = map[string]*Socket{} // that are bound, by their resolved addresses
+	byPort      = map[int][]*Socket{}  // the bound IPv4 sockets
+	byPath      = map[string]*Socket{} // the bound Unix sockets, by their resolved addresses
 	socketCount int64                  // number of sockets so far
 	lastPort    int                    // the latest ephemeral port, as an offset from the first
 )
@@ -148,11 +148,11 @@ func (s *Socket) TakeError() (err syscall.Errno) {
 
 // Received describes the result of [Socket.Read].
 type Received struct {
-	// Bytes is the number of bytes in the buffer.
-	Bytes int
-	// Size exceeds Bytes if a datagram was truncated.
-	Size int
-	// Sender is nil for a stream.
+	// Copied is the number of bytes that were copied into the buffer.
+	Copied int
+	// MessageSize is the length of the whole message. It exceeds Copied if a datagram was truncated.
+	MessageSize int
+	// Sender is the struct sockaddr of a datagram's sender. It is nil for a connection, and for an unbound Unix socket.
 	Sender []byte
 }
 
@@ -161,14 +161,14 @@ func (s *Socket) Read(buffer []byte, flags uintptr) (r Received, err syscall.Err
 	peeks := flags&syscall.MSG_PEEK != 0
 	if s.kind != syscall.SOCK_DGRAM {
 		n, err := s.readStream(buffer, peeks)
-		return Received{Bytes: int(n), Size: int(n)}, err
+		return Received{Copied: int(n), MessageSize: int(n)}, err
 	}
 	d, err := s.nextDatagram(peeks)
 	if err == 0 && (s.family != syscall.AF_UNIX || d.from.path != "") {
 		r.Sender = d.from.encode(s.family)
 	}
-	r.Bytes = copy(buffer, d.data)
-	r.Size = len(d.data)
+	r.Copied = copy(buffer, d.data)
+	r.MessageSize = len(d.data)
 	return r, err
 }
 
@@ -220,6 +220,7 @@ func (s *Socket) Close() {
 	}
 }
 
+// close unregisters the socket's number, and tells the test if it knows the socket. The address stays reserved.
 func (s *Socket) close() {
 	delete(byNumber, s.number)
 	if s.isListening || s.hasConnection() {

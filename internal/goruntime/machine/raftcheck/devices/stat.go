@@ -9,6 +9,7 @@ import (
 
 var statBuffer syscall.Stat_t
 
+// stat returns the real status of an open file.
 func stat(fd uintptr) syscall.Stat_t {
 	statBuffer = syscall.Stat_t{}
 	process.Kernel(syscall.SYS_FSTAT, fd, unsafe.Pointer(&statBuffer), 0, 0, 0)
@@ -22,7 +23,7 @@ type inode struct {
 }
 
 var (
-	// inodes is a list, because the layout of a map would depend on the real numbers.
+	// inodes is a slice, because a map's allocations would depend on the real inode numbers, which differ between runs.
 	inodes     []*inode
 	realInodes []uint64 // the real number of each element of inodes
 )
@@ -44,13 +45,13 @@ func newInode(real uint64) *inode {
 	return inodes[len(inodes)-1]
 }
 
-// Created says that the file with a real inode was made now.
+// Created gives a new file its simulated inode number and modification time. real is the host's inode number.
 func Created(real uint64) { newInode(real).modified = process.Wall() }
 
-// Touch says that the file with a real inode has changed now.
+// Touch sets the modification time of a file to the virtual wall clock.
 func Touch(real uint64) { SetTime(real, process.Wall()) }
 
-// SetTime sets the time of the last change of a file.
+// SetTime sets the modification time of a file, in nanoseconds since the Unix epoch.
 func SetTime(real uint64, modified int64) { inodeOf(real).modified = modified }
 
 // SetTimes is like [SetTime] for the argument of utimensat, which may be nil.
@@ -62,8 +63,8 @@ func SetTimes(real uint64, times *[2]syscall.Timespec) {
 	}
 }
 
-// NormalizeStat replaces the real numbers and times in a result of stat. It reports whether the file has the real
-// device of the disk. Otherwise it changes nothing.
+// NormalizeStat replaces the host's numbers and times in a result of stat, and returns true. For a file that is not on
+// the same real device as the disk, it changes nothing and returns false.
 func NormalizeStat(st *syscall.Stat_t) bool {
 	if st.Dev != disk.device {
 		return false

@@ -13,22 +13,23 @@ const (
 	lengthPrefixSize = 4       // precedes each message of SOCK_SEQPACKET in the byte stream
 )
 
-// Linux lets a send buffer grow with the data that have gone through it. These are its sizes.
+// These are the sizes of a send buffer in bytes. Unless the program sets SO_SNDBUF, the buffer grows with the data that
+// the peer has accepted, like Linux's autotuning.
 const (
-	firstSendBuffer    = 46080 // at least, and up to twice this size
+	firstSendBuffer    = 46080 // a connection starts with a random size between this and twice this
 	loopbackSendBuffer = 2626560
-	lastSendBuffer     = 4 << 20
+	maxSendBuffer      = 4 << 20
 )
 
-// hasConnection reports whether the test has an end of a connection for the socket.
+// hasConnection reports whether the socket has begun or accepted a connection, so that the test has an endpoint for it.
 func (s *Socket) hasConnection() bool {
 	return s.kind != syscall.SOCK_DGRAM && (s.isDialed || s.isConnected)
 }
 
 // beginConnection prepares a socket that the program has dialed or accepted.
 func (s *Socket) beginConnection() {
-	s.firstBuffer = firstSendBuffer + int64(process.Random()%firstSendBuffer) // So a write can be cut anywhere.
-	if s.family == syscall.AF_INET && isOwn(s.remote.ip) {
+	s.firstBuffer = firstSendBuffer + int64(process.Random()%firstSendBuffer) // Short writes can end anywhere.
+	if s.family == syscall.AF_INET && isLocalIP(s.remote.ip) {
 		s.firstBuffer = loopbackSendBuffer
 	}
 	s.reportOptions()
@@ -47,7 +48,7 @@ func (s *Socket) room() int64 {
 	if s.number == protocol.ControlSocket { // The test reads protocol.Control at once.
 		return unlimited
 	}
-	size := min(s.firstBuffer+s.window, lastSendBuffer)
+	size := min(s.firstBuffer+s.window, maxSendBuffer)
 	if chosen, isSet := s.options[sendBuffer]; isSet {
 		size = int64(chosen)
 	}

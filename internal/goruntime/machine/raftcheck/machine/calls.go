@@ -13,8 +13,8 @@ import (
 	"raftcheck/protocol"
 )
 
-// A call is a system call. It must never be in the heap, because its pointers may point into a stack. Go would not
-// update them when this stack moves. TestCallsStayOnTheStack checks this.
+// A call holds the number and the arguments of a syscall. It must never escape to the heap, because its pointers may
+// point into a stack, and Go would not update them when that stack moves. TestCallsStayOnTheStack checks this.
 type call struct {
 	trap uintptr
 	syscall.MachineArgs
@@ -39,18 +39,19 @@ func newCall(trap uintptr, args ...any) call {
 	return c
 }
 
-// kernel makes a real system call.
-func kernel(trap uintptr, args ...any) (uintptr, syscall.Errno) {
+// rawSyscall makes a syscall in the real kernel, bypassing the emulation. The arguments are those of [newCall].
+func rawSyscall(trap uintptr, args ...any) (uintptr, syscall.Errno) {
 	c := newCall(trap, args...)
-	return c.kernel()
+	return c.execute()
 }
 
-func (c *call) kernel() (uintptr, syscall.Errno) {
+// execute passes the syscall to the real kernel.
+func (c *call) execute() (uintptr, syscall.Errno) {
 	return syscall.MachineKernel(c.trap, &c.MachineArgs)
 }
 
-// onDescriptor implements [devices.Process.Kernel].
-func onDescriptor(trap, fd uintptr, p unsafe.Pointer, a, b, c uintptr) (uintptr, syscall.Errno) {
+// rawFileSyscall implements [devices.Process.Kernel].
+func rawFileSyscall(trap, fd uintptr, p unsafe.Pointer, a, b, c uintptr) (uintptr, syscall.Errno) {
 	var args syscall.MachineArgs
 	args.Numbers[0] = fd
 	args.Numbers[1] = a
@@ -60,27 +61,33 @@ func onDescriptor(trap, fd uintptr, p unsafe.Pointer, a, b, c uintptr) (uintptr,
 	return syscall.MachineKernel(trap, &args)
 }
 
-// number returns an argument that is a number.
-func (c *call) number(i int) uintptr { return c.Numbers[i] }
+// arg returns argument i, counting from 0, as an integer.
+func (c *call) arg(i int) uintptr { return c.Numbers[i] }
 
-// setNumber changes an argument.
-func (c *call) setNumber(i int, n uintptr) { c.Numbers[i], c.Pointers[i] = n, nil }
+// fd returns the first argument, which for most syscalls is a descriptor. For openat and its relatives, it is dirfd.
+func (c *call) fd() uintptr { return c.Numbers[0] }
 
-// bytes returns an argument whose length is the next one.
-func (c *call) bytes(i int) []byte {
+// setArg replaces argument i by an integer.
+func (c *call) setArg(i int, n uintptr) {
+	c.Numbers[i] = n
+	c.Pointers[i] = nil
+}
+
+// bufferArg decodes the arguments i and i+1 as (buf, count). It returns nil for a null pointer, and does not copy.
+func (c *call) bufferArg(i int) []byte {
 	if c.Pointers[i] == nil {
 		return nil
 	}
 	return unsafe.Slice((*byte)(c.Pointers[i]), c.Numbers[i+1])
 }
 
-// vector is like bytes for an array of buffers.
-func (c *call) vector(i int) []syscall.Iovec {
+// iovecArg decodes the arguments i and i+1 as (iov, iovcnt).
+func (c *call) iovecArg(i int) []syscall.Iovec {
 	return unsafe.Slice((*syscall.Iovec)(c.Pointers[i]), c.Numbers[i+1])
 }
 
-// text returns an argument that is a path.
-func (c *call) text(i int) string {
+// stringArg returns a copy of the NUL-terminated string in argument i, or "" for a null pointer.
+func (c *call) stringArg(i int) string {
 	p := c.Pointers[i]
 	n := 0
 	for p != nil && *(*byte)(unsafe.Add(p, n)) != 0 {
@@ -102,7 +109,7 @@ func gather(vector []syscall.Iovec) (data []byte) {
 func handle(trap uintptr, args syscall.MachineArgs) (uintptr, syscall.Errno) {
 	c := call{trap: trap, MachineArgs: args}
 	c.modernize()
-	if f := descriptors[c.number(0)]; f != nil && f.use == output {
+	if f := descriptors[c.fd()]; f != nil && f.kind == output {
 		runtime.MachineCountOutput()
 	}
 
@@ -117,26 +124,26 @@ func handle(trap uintptr, args syscall.MachineArgs) (uintptr, syscall.Errno) {
 
 	runtime.MachinePin()
 	defer runtime.MachineUnpin()
-	if s := socketOf(c.number(0)); s != nil && c.hasDescriptor() {
+	if s := socketOf(c.fd()); s != nil && c.hasDescriptor() {
 		r, err := s.handle(&c)
 		if s.blocks && (err == syscall.EAGAIN || err == syscall.EINPROGRESS) {
 			reportUnsupported("waited for a socket in blocking mode")
 		}
 		return r, err
 	}
-	if r, err, done := onFile(&c); done {
+	if r, err, done := handleFileSyscall(&c); done {
 		return r, err
 	}
-	if r, err, done := onPath(&c); done {
+	if r, err, done := handlePathSyscall(&c); done {
 		return r, err
 	}
-	if r, err, done := onMachine(&c); done {
+	if r, err, done := handleMachineSyscall(&c); done {
 		return r, err
 	}
 	return 0, c.refuse()
 }
 
-// duration returns how much virtual time a call takes.
+// duration returns how much virtual time the syscall takes. For a sync, it consumes random numbers.
 func (c *call) duration() time.Duration {
 	switch c.trap {
 	case syscall.SYS_NANOSLEEP:
@@ -144,33 +151,37 @@ func (c *call) duration() time.Duration {
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC, syscall.SYS_SYNC, _SYS_SYNCFS:
 		return devices.SyncDuration()
 	case syscall.SYS_MSYNC:
-		if c.number(2)&syscall.MS_SYNC != 0 {
+		if flags := c.arg(2); flags&syscall.MS_SYNC != 0 {
 			return devices.SyncDuration()
 		}
 	case syscall.SYS_WRITE, syscall.SYS_PWRITE64, syscall.SYS_WRITEV, syscall.SYS_PWRITEV:
-		if f := descriptors[c.number(0)]; f.isOnDisk() && f.Flags&syscall.O_DSYNC != 0 {
+		if f := descriptors[c.fd()]; f.isOnDisk() && f.Flags&syscall.O_DSYNC != 0 {
 			return devices.SyncDuration()
 		}
 	}
 	return 0
 }
 
-// onMachine handles the syscalls about the process and its machine. done is false for any other syscall.
-func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
+// handleMachineSyscall handles the syscalls about the process and its machine. done is false for any other syscall.
+func handleMachineSyscall(c *call) (r uintptr, err syscall.Errno, done bool) {
 	switch c.trap {
 	case syscall.SYS_SOCKET:
-		r, err = newSocket(int(c.number(0)), int(c.number(1)), int(c.number(2)))
+		family := int(c.arg(0))
+		socketType := int(c.arg(1))
+		transport := int(c.arg(2))
+		r, err = newSocket(family, socketType, transport)
 	case syscall.SYS_GETPID:
 		r = uintptr(devices.Machine.PID)
 	case _SYS_GETRANDOM:
-		r = fillRandom(c.bytes(0))
+		r = fillRandom(c.bufferArg(0))
 	case syscall.SYS_CLOCK_GETTIME:
-		now := readClock(c.number(0))
+		clockID := c.arg(0)
+		now := readClock(clockID)
 		*(*syscall.Timespec)(c.Pointers[1]) = syscall.NsecToTimespec(now)
 	case syscall.SYS_GETTIMEOFDAY:
 		*(*syscall.Timeval)(c.Pointers[0]) = syscall.NsecToTimeval(time.Now().UnixNano())
 	case syscall.SYS_UNAME:
-		r, err = c.kernel()
+		r, err = c.execute()
 		setNodename((*syscall.Utsname)(c.Pointers[0]))
 	case syscall.SYS_SYSINFO:
 		*(*syscall.Sysinfo_t)(c.Pointers[0]) = syscall.Sysinfo_t{Totalram: 8 << 30, Freeram: 4 << 30, Unit: 1}
@@ -180,21 +191,23 @@ func onMachine(c *call) (r uintptr, err syscall.Errno, done bool) {
 		syscall.SYS_MLOCKALL, syscall.SYS_MUNLOCK, syscall.SYS_MUNLOCKALL:
 		// These succeed without an effect. The time of a nanosleep has already passed.
 	case syscall.SYS_KILL:
-		err = kill(int64(c.number(0)), syscall.Signal(c.number(1)))
+		pid := int64(c.arg(0))
+		signal := syscall.Signal(c.arg(1))
+		err = kill(pid, signal)
 	case syscall.SYS_WAIT4, syscall.SYS_WAITID:
 		err = syscall.ECHILD
 	case syscall.SYS_EXECVE:
-		devices.ReportLimit(protocol.Optional, "the program tried to start "+c.text(0)+", which failed: "+
+		devices.ReportLimit(protocol.Optional, "the program tried to start "+c.stringArg(0)+", which failed: "+
 			"another process would be outside of the simulation")
 		err = syscall.EPERM
 	case syscall.SYS_PIPE2, syscall.SYS_SOCKETPAIR, syscall.SYS_EVENTFD2, syscall.SYS_INOTIFY_INIT1:
-		runtime.MachinePolls = true // Only this process has these descriptors.
-		r, err = c.kernel()
+		runtime.MachinePolls = true // No other process shares these descriptors, so they are deterministic.
+		r, err = c.execute()
 	case syscall.SYS_EXIT_GROUP, syscall.SYS_MADVISE, syscall.SYS_PRLIMIT64, syscall.SYS_GETRLIMIT,
 		syscall.SYS_SETRLIMIT, syscall.SYS_UMASK,
 		syscall.SYS_GETGROUPS, syscall.SYS_GETPRIORITY, syscall.SYS_PRCTL, syscall.SYS_RT_SIGACTION,
 		syscall.SYS_RT_SIGPROCMASK, syscall.SYS_INOTIFY_ADD_WATCH, syscall.SYS_INOTIFY_RM_WATCH:
-		r, err = c.kernel()
+		r, err = c.execute()
 	case syscall.SYS_SENDFILE, syscall.SYS_SPLICE, _SYS_COPY_FILE_RANGE, _SYS_PIDFD_OPEN:
 		err = c.refuseFastPath()
 	default:
@@ -222,7 +235,7 @@ func setNodename(uts *syscall.Utsname) {
 // kill sends a signal. The machine has no other process.
 func kill(pid int64, signal syscall.Signal) syscall.Errno {
 	const ownGroup = 0
-	real, _ := kernel(syscall.SYS_GETPID)
+	real, _ := rawSyscall(syscall.SYS_GETPID)
 	isSelf := pid == devices.Machine.PID || pid == int64(real)
 	isOwnGroup := pid == ownGroup || pid == -devices.Machine.PID
 	if !isSelf && !isOwnGroup {
@@ -239,14 +252,15 @@ func fillRandom(p []byte) uintptr {
 	return uintptr(len(p))
 }
 
-// confine makes the kernel refuse real sockets and other programs. C code and assembly do not call handle.
+// confine installs a seccomp filter that refuses real sockets and execve. C code and assembly bypass [handle], and
+// could otherwise leave the simulation.
 func confine() {
 	const (
 		load    = syscall.BPF_LD | syscall.BPF_W | syscall.BPF_ABS
 		ifEqual = syscall.BPF_JMP | syscall.BPF_JEQ | syscall.BPF_K
 	)
 	filter := []syscall.SockFilter{
-		{Code: load}, // the number of the call
+		{Code: load}, // Load the syscall number. Each match jumps to the last instruction.
 		{Code: ifEqual, K: syscall.SYS_SOCKET, Jt: 3},
 		{Code: ifEqual, K: syscall.SYS_EXECVE, Jt: 2},
 		{Code: ifEqual, K: _SYS_EXECVEAT, Jt: 1},
@@ -254,8 +268,8 @@ func confine() {
 		{Code: syscall.BPF_RET, K: _SECCOMP_RET_ERRNO | uint32(syscall.EPERM)},
 	}
 	program := &syscall.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	kernel(syscall.SYS_PRCTL, _PR_SET_NO_NEW_PRIVS, 1)
-	_, err := kernel(syscall.SYS_PRCTL, syscall.PR_SET_SECCOMP, _SECCOMP_MODE_FILTER, unsafe.Pointer(program))
+	rawSyscall(syscall.SYS_PRCTL, _PR_SET_NO_NEW_PRIVS, 1)
+	_, err := rawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_SECCOMP, _SECCOMP_MODE_FILTER, unsafe.Pointer(program))
 	if err != 0 {
 		devices.ReportHarmlessLimit("this kernel has no seccomp filters, so C code could use the real network")
 	}

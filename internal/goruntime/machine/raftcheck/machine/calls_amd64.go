@@ -16,7 +16,8 @@ const (
 	_SYS_STATX           = 332
 )
 
-// modernize replaces a call that only amd64 has by the one that all architectures have.
+// modernize rewrites a legacy syscall that only amd64 has, such as open, to its equivalent on all architectures, such
+// as openat. The handlers then need to know only the latter.
 func (c *call) modernize() {
 	first := c.Pointers[0]
 	second := c.Pointers[1]

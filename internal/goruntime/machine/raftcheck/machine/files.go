@@ -12,25 +12,27 @@ import (
 	"raftcheck/protocol"
 )
 
-// A file is an open file whose calls need more than the kernel. Copies of a descriptor share it.
+// A file is an open file description that needs emulation. Duplicated descriptors share it.
 type file struct {
 	*devices.File // on the disk, or nil
-	use           use
-	copies        int // the number of descriptors
+	kind          fileKind
+	refs          int // the number of descriptors
 }
 
-type use int
+// A fileKind says what kind of file is emulated.
+type fileKind int
 
 const (
-	onDisk use = iota // in the machine's directory
-	output            // standard output or error
-	random            // /dev/urandom
+	onDisk fileKind = iota // in the machine's directory
+	output                 // standard output or error
+	random                 // /dev/urandom
 )
 
 // descriptors holds the open files that need emulation. The real kernel handles all other files.
-var descriptors = map[uintptr]*file{1: {use: output, copies: 1}, 2: {use: output, copies: 1}}
+var descriptors = map[uintptr]*file{1: {kind: output, refs: 1}, 2: {kind: output, refs: 1}}
 
-// hasDescriptor reports whether the first argument of a call can be a socket.
+// hasDescriptor reports whether the syscall goes to the socket that its first argument names. It excludes syscalls
+// whose first argument only looks like a descriptor, such as a PID, and those that [call.refuseFastPath] handles.
 func (c *call) hasDescriptor() bool {
 	switch c.trap {
 	case syscall.SYS_KILL, syscall.SYS_EXIT_GROUP, syscall.SYS_SENDFILE, syscall.SYS_SPLICE, _SYS_COPY_FILE_RANGE,
@@ -40,20 +42,20 @@ func (c *call) hasDescriptor() bool {
 	return true
 }
 
-// onFile handles the syscalls about open files. done is false for any other syscall.
-func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
-	fd := c.number(0)
+// handleFileSyscall handles the syscalls about open files. done is false for any other syscall.
+func handleFileSyscall(c *call) (r uintptr, err syscall.Errno, done bool) {
+	fd := c.fd()
 	f := descriptors[fd]
 	switch c.trap {
 	case syscall.SYS_WRITE, syscall.SYS_PWRITE64:
-		r, err = f.write(c, c.bytes(1))
+		r, err = f.write(c, c.bufferArg(1))
 	case syscall.SYS_WRITEV, syscall.SYS_PWRITEV:
-		r, err = f.write(c, gather(c.vector(1)))
+		r, err = f.write(c, gather(c.iovecArg(1)))
 	case syscall.SYS_READ:
-		if f != nil && f.use == random {
-			return fillRandom(c.bytes(1)), 0, true
+		if f != nil && f.kind == random {
+			return fillRandom(c.bufferArg(1)), 0, true
 		}
-		r, err = c.kernel()
+		r, err = c.execute()
 	case syscall.SYS_FSYNC, syscall.SYS_FDATASYNC:
 		if f.isOnDisk() {
 			err = f.EndSync(c.syncStart, c.trap == syscall.SYS_FDATASYNC)
@@ -65,44 +67,50 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 		}
 	case syscall.SYS_FTRUNCATE, syscall.SYS_FALLOCATE:
 		if !f.isOnDisk() {
-			r, err = c.kernel()
+			r, err = c.execute()
 		} else if c.trap == syscall.SYS_FTRUNCATE {
-			err = f.Resize(fd, int64(c.number(1)))
+			length := int64(c.arg(1))
+			err = f.Resize(fd, length)
 		} else {
-			err = f.Allocate(fd, c.number(1), int64(c.number(2)), int64(c.number(3)))
+			mode := c.arg(1)
+			offset := int64(c.arg(2))
+			length := int64(c.arg(3))
+			err = f.Allocate(fd, mode, offset, length)
 		}
 	case syscall.SYS_MMAP, syscall.SYS_MUNMAP, syscall.SYS_MPROTECT, syscall.SYS_MREMAP, syscall.SYS_MSYNC:
-		r, err = onMemory(c)
+		r, err = handleMemorySyscall(c)
 	case syscall.SYS_FSTAT:
-		r, err = c.kernel()
+		r, err = c.execute()
 		if err == 0 {
-			adjust((*syscall.Stat_t)(c.Pointers[1]))
+			normalizeStat((*syscall.Stat_t)(c.Pointers[1]))
 		}
 	case syscall.SYS_CLOSE:
-		r, err = c.kernel()
+		r, err = c.execute()
 		release(fd)
 	case syscall.SYS_DUP, syscall.SYS_DUP3, syscall.SYS_FCNTL:
-		r, err = c.kernel()
-		if err == 0 && (c.trap != syscall.SYS_FCNTL || isDuplication(c.number(1))) {
-			f.copyTo(r)
-		} else if err == 0 && c.number(1) == syscall.F_SETFL && f.isOnDisk() {
-			f.SetFlags(c.number(2))
+		r, err = c.execute()
+		command := c.arg(1) // only meaningful for fcntl
+		if err == 0 && (c.trap != syscall.SYS_FCNTL || isDuplication(command)) {
+			f.installAt(r)
+		} else if err == 0 && command == syscall.F_SETFL && f.isOnDisk() {
+			flags := c.arg(2)
+			f.SetFlags(flags)
 		}
 	case syscall.SYS_SYNC_FILE_RANGE, syscall.SYS_FADVISE64, syscall.SYS_READAHEAD:
 		// These are hints, which guarantee no durability.
 	case syscall.SYS_IOCTL:
-		if request := c.number(1); request>>8&0xff == 'T' { // the _IOC_TYPE of terminals and pipes
-			r, err = c.kernel()
+		if request := c.arg(1); request>>8&0xff == 'T' { // the _IOC_TYPE of terminals and pipes
+			r, err = c.execute()
 		} else {
 			err = devices.Unsupported("the ioctl 0x"+strconv.FormatUint(uint64(request), 16), syscall.ENOTTY)
 		}
 	case syscall.SYS_PREAD64, syscall.SYS_READV, syscall.SYS_PREADV, syscall.SYS_LSEEK, syscall.SYS_GETDENTS64,
 		syscall.SYS_FLOCK, syscall.SYS_FCHDIR, _SYS_MEMFD_CREATE, syscall.SYS_GETSOCKOPT, syscall.SYS_SETSOCKOPT,
 		syscall.SYS_GETSOCKNAME, syscall.SYS_GETPEERNAME, syscall.SYS_SHUTDOWN:
-		r, err = c.kernel()
+		r, err = c.execute()
 	case syscall.SYS_FCHMOD, syscall.SYS_FCHOWN:
 		if f.isOnDisk() {
-			r, err = c.kernel()
+			r, err = c.execute()
 			reportMode(fd)
 		}
 	default:
@@ -111,20 +119,21 @@ func onFile(c *call) (r uintptr, err syscall.Errno, done bool) {
 	return r, err, true
 }
 
-// wouldBlock reports whether the kernel would stop the only thread, because the call reads from an empty pipe.
+// wouldBlock reports whether the syscall is a blocking read from an empty pipe or a similar real file. The kernel would
+// block the only thread, so no goroutine could ever write the data.
 func (c *call) wouldBlock() bool {
-	fd := c.number(0)
+	fd := c.fd()
 	if c.trap != syscall.SYS_READ || !runtime.MachinePolls || descriptors[fd] != nil || socketOf(fd) != nil {
 		return false
 	}
-	flags, err := kernel(syscall.SYS_FCNTL, fd, syscall.F_GETFL)
+	flags, err := rawSyscall(syscall.SYS_FCNTL, fd, syscall.F_GETFL)
 	if err != 0 || flags&(syscall.O_NONBLOCK|syscall.O_WRONLY) != 0 {
 		return false
 	}
 
 	poll := pollfd{fd: int32(fd), events: devices.POLLIN}
 	var noTime syscall.Timespec
-	ready, err := kernel(syscall.SYS_PPOLL, unsafe.Pointer(&poll), 1, unsafe.Pointer(&noTime))
+	ready, err := rawSyscall(syscall.SYS_PPOLL, unsafe.Pointer(&poll), 1, unsafe.Pointer(&noTime))
 	return ready == 0 || err == syscall.EINTR
 }
 
@@ -132,15 +141,16 @@ func isDuplication(command uintptr) bool {
 	return command == syscall.F_DUPFD || command == syscall.F_DUPFD_CLOEXEC
 }
 
-// isOnDisk, like the other methods, accepts a file that is nil. Such a descriptor needs only the kernel.
-func (f *file) isOnDisk() bool { return f != nil && f.use == onDisk }
+// isOnDisk reports whether the file is on the simulated disk. Like the other methods, it accepts a nil file, which
+// stands for a descriptor that the real kernel handles.
+func (f *file) isOnDisk() bool { return f != nil && f.kind == onDisk }
 
-// copyTo makes fd refer to the file, and releases the file that fd referred to before.
-func (f *file) copyTo(fd uintptr) {
+// installAt makes fd refer to the file, and releases the file that fd referred to before.
+func (f *file) installAt(fd uintptr) {
 	release(fd)
 	if f != nil {
 		descriptors[fd] = f
-		f.copies++
+		f.refs++
 	}
 }
 
@@ -148,8 +158,8 @@ func (f *file) copyTo(fd uintptr) {
 func release(fd uintptr) {
 	if f := descriptors[fd]; f != nil {
 		delete(descriptors, fd)
-		f.copies--
-		if f.copies == 0 && f.use == onDisk {
+		f.refs--
+		if f.refs == 0 && f.kind == onDisk {
 			f.Release()
 		}
 	}
@@ -157,31 +167,33 @@ func release(fd uintptr) {
 
 // reportMode reports the mode of an open file, so that it survives a power loss.
 func reportMode(fd uintptr) {
-	if path, isOnDisk := relative(realPath(fd)); isOnDisk {
+	if path, isOnDisk := diskPath(realPath(fd)); isOnDisk {
 		devices.ReportMode(path, stat(fd).Mode)
 	}
 }
 
+// write handles write, writev, pwrite64 and pwritev. data is the content of all their buffers.
 func (f *file) write(c *call, data []byte) (uintptr, syscall.Errno) {
+	offset := int64(c.arg(3)) // only meaningful for pwrite64 and pwritev
 	switch {
-	case f == nil || f.use == random:
-		return c.kernel()
-	case f.use == output:
+	case f == nil || f.kind == random:
+		return c.execute()
+	case f.kind == output:
 		devices.Report(protocol.Record{Kind: protocol.Print, Data: data})
 		return uintptr(len(data)), 0
 	case c.trap == syscall.SYS_WRITE || c.trap == syscall.SYS_WRITEV:
-		return f.Write(c.number(0), data, devices.CurrentOffset)
-	case int64(c.number(3)) < 0:
+		return f.Write(c.fd(), data, devices.CurrentOffset)
+	case offset < 0:
 		return 0, syscall.EINVAL
 	}
-	return f.Write(c.number(0), data, int64(c.number(3)))
+	return f.Write(c.fd(), data, offset)
 }
 
 // beginSync notes which writes an fsync covers, before its duration passes. It ignores other syscalls.
 func (c *call) beginSync() {
 	runtime.MachinePin()
 	defer runtime.MachineUnpin()
-	switch f := descriptors[c.number(0)]; c.trap {
+	switch f := descriptors[c.fd()]; c.trap {
 	case syscall.SYS_MSYNC:
 		c.syncStart = c.memory().BeginSync()
 	case syscall.SYS_SYNC, _SYS_SYNCFS:
@@ -196,41 +208,44 @@ func (c *call) beginSync() {
 // allFiles is the nil file, which stands for the whole disk in BeginSync and EndSync.
 var allFiles *devices.File
 
-// memory returns the first two arguments of a call.
+// memory decodes arguments that begin with (addr, length).
 func (c *call) memory() devices.Range {
-	return devices.Range{Address: c.number(0), Length: c.number(1)}
+	return devices.Range{Address: c.arg(0), Length: c.arg(1)}
 }
 
-// onMemory handles the syscalls about memory mappings.
-func onMemory(c *call) (uintptr, syscall.Errno) {
+// handleMemorySyscall handles the syscalls about memory mappings.
+func handleMemorySyscall(c *call) (uintptr, syscall.Errno) {
 	memory := c.memory()
 	if c.trap == syscall.SYS_MSYNC {
-		return 0, msync(memory, c.number(2), c.syncStart)
+		flags := c.arg(2)
+		return 0, msync(memory, flags, c.syncStart)
 	}
 
-	r, err := c.kernel()
+	r, err := c.execute()
 	if err != 0 {
 		return r, err
 	}
 
 	switch c.trap {
 	case syscall.SYS_MPROTECT:
-		memory.Protect(c.number(2))
+		prot := c.arg(2)
+		memory.RecordProtect(prot)
 	case syscall.SYS_MREMAP:
-		memory.Move(r, c.number(2))
+		newSize := c.arg(2)
+		memory.RecordRemap(r, newSize)
 	case syscall.SYS_MUNMAP:
-		memory.Unmap()
+		memory.RecordUnmap()
 	case syscall.SYS_MMAP:
-		prot := c.number(2)
-		flags := c.number(3)
-		fd := c.number(4)
-		offset := c.number(5)
+		prot := c.arg(2)
+		flags := c.arg(3)
+		fd := c.arg(4)
+		offset := c.arg(5)
 
 		memory.Address = r
-		memory.Unmap() // The new mapping replaces any old ones.
+		memory.RecordUnmap() // The new mapping replaces any old ones.
 		isShared := flags&(syscall.MAP_SHARED|syscall.MAP_ANONYMOUS) == syscall.MAP_SHARED
 		if f := descriptors[fd]; isShared && f.isOnDisk() {
-			f.Map(memory, offset, prot)
+			f.RecordMap(memory, offset, prot)
 		}
 	}
 	return r, err
@@ -244,7 +259,7 @@ func msync(memory devices.Range, flags uintptr, start devices.SyncStart) syscall
 	}
 
 	// With MS_ASYNC, the real kernel only validates the addresses.
-	_, err := kernel(syscall.SYS_MSYNC, memory.Address, memory.Length, syscall.MS_ASYNC)
+	_, err := rawSyscall(syscall.SYS_MSYNC, memory.Address, memory.Length, syscall.MS_ASYNC)
 	if err != 0 || !isSync {
 		return err
 	}
@@ -257,9 +272,11 @@ type stack [maxFrames]uintptr
 // maxFrames limits the depth of the stacks that this package inspects.
 const maxFrames = 24
 
+// callers numbers the stack traces that were reported to the test, starting at 1.
 var callers = map[stack]int64{}
 
-// caller returns the number of the code that makes the current call. It reports the frames of a new one.
+// caller implements [devices.Process.Caller]. It returns the ID of the current stack trace, and sends each distinct
+// trace to the test once.
 func caller() int64 {
 	var s stack
 	n := runtime.Callers(2, s[:])
@@ -280,12 +297,12 @@ func caller() int64 {
 }
 
 func stat(fd uintptr) (st syscall.Stat_t) {
-	kernel(syscall.SYS_FSTAT, fd, unsafe.Pointer(&st))
+	rawSyscall(syscall.SYS_FSTAT, fd, unsafe.Pointer(&st))
 	return st
 }
 
-// adjust makes a result of stat deterministic, and shows the placeholder file of a Unix socket as a socket.
-func adjust(st *syscall.Stat_t) {
+// normalizeStat makes a result of stat deterministic, and shows the placeholder file of a Unix socket as a socket.
+func normalizeStat(st *syscall.Stat_t) {
 	isSocket := st.Size == socketFileSize && st.Blocks == 0
 	isOnDisk := devices.NormalizeStat(st)
 	if isOnDisk && isSocket {

@@ -18,8 +18,8 @@ func (c *call) refuse() syscall.Errno {
 	return syscall.ENOSYS
 }
 
-// refuseFastPath is like refuse for a call that Go's standard library tries first. With this error, the library uses
-// other calls. So the result names the call only if other code has made it.
+// refuseFastPath is like refuse for a syscall that Go's standard library only tries as an optimization. It returns the
+// error after which the library falls back, and reports a limit only if other code has made the syscall.
 func (c *call) refuseFastPath() syscall.Errno {
 	if _, caller := callingFunction(); !stringslite.HasPrefix(caller, "internal/") {
 		return c.refuse()
@@ -37,7 +37,7 @@ func reportUnsupported(action string) {
 		"the program "+action+" in "+function+", which failed: raftcheck does not simulate it")
 }
 
-// callingFunction returns the function that stands for the current system call, such as syscall.Chroot. It also returns
+// callingFunction returns the function that stands for the current syscall, such as syscall.Chroot. It also returns
 // the first caller outside of package syscall, which may be the same function.
 func callingFunction() (function, caller string) {
 	stack := make([]uintptr, maxFrames)

@@ -1,14 +1,14 @@
 //go:build ignore
 
-// Package machine is the machine of a program in a simulation. It is part of the program's standard library, and makes
-// all its system calls:
+// Package machine emulates Linux for a Go program that was built for the simulation. It is part of the program's
+// standard library, and handles all syscalls that go through package syscall:
 //
-//	calls.go    chooses what happens to a call, and has the calls about the machine
+//	calls.go    dispatches syscalls, and handles those about the machine
 //	limits.go   reports unsupported syscalls
 //	linux.go    constants of the kernel
-//	sockets.go  the calls about sockets
-//	files.go    the calls about open files and mapped memory
-//	paths.go    the calls that take paths, and what a program sees outside of the machine's directory
+//	sockets.go  the syscalls about sockets
+//	files.go    the syscalls about open files and mapped memory
+//	paths.go    the syscalls that take paths, and what a program sees outside of the machine's directory
 //
 // Package raftcheck/devices has the sockets and the disk.
 //
@@ -41,7 +41,7 @@ var booted = time.Now()
 func init() {
 	var err error
 	environ, err = devices.Start(devices.Process{
-		Kernel:           onDescriptor,
+		Kernel:           rawFileSyscall,
 		Random:           runtime.MachineRand,
 		Wall:             func() int64 { return time.Now().UnixNano() },
 		Caller:           caller,
@@ -65,7 +65,7 @@ func init() {
 	runtime.MachineWatchLoops(!isConfined)
 	runtime.MachineBeforeC = beforeC
 	go steps()
-	runtime.Gosched() // lets steps wait
+	runtime.Gosched() // lets that goroutine reach MachineAwaitIdle before the program starts
 }
 
 // sent tells the runtime's loop detection about a packet. A dial does not count as progress of the goroutine.
@@ -147,16 +147,16 @@ func deliver(signal syscall.Signal) {
 		devices.ReportHarmlessLimit("the program sent itself a signal to stop, which had no effect: " +
 			"nothing could continue it")
 	default: // The runtime ignores it, or crashes.
-		pid, _ := kernel(syscall.SYS_GETPID)
-		thread, _ := kernel(syscall.SYS_GETTID)
-		kernel(syscall.SYS_TGKILL, pid, thread, uintptr(signal))
+		pid, _ := rawSyscall(syscall.SYS_GETPID)
+		thread, _ := rawSyscall(syscall.SYS_GETTID)
+		rawSyscall(syscall.SYS_TGKILL, pid, thread, uintptr(signal))
 	}
 }
 
-func exit(status uintptr) { kernel(syscall.SYS_EXIT_GROUP, status) }
+func exit(status uintptr) { rawSyscall(syscall.SYS_EXIT_GROUP, status) }
 
-// setStalls delays goroutines before they lock a mutex. The seed chooses a quarter of the places in the code, so that
-// the others overtake them.
+// setStalls delays goroutines before they lock a mutex, or stops doing so if oneIn is 0. The seed chooses a quarter of
+// the call sites, so that goroutines at the other sites overtake the delayed ones.
 func setStalls(oneIn uint64, maxDelay time.Duration, seed uint64) {
 	runtime.MachineBeforeLock = nil
 	if oneIn == 0 {

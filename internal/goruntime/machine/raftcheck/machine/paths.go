@@ -15,27 +15,28 @@ import (
 // root is the real path of the machine's directory.
 var root string
 
-// onPath handles the syscalls that take paths. A program may read the files of the real machine, but may change only
-// those in its directory.
-func onPath(c *call) (r uintptr, err syscall.Errno, done bool) {
+// handlePathSyscall handles the syscalls that take paths. A program may read the files of the real machine, but may
+// change only those in its directory.
+func handlePathSyscall(c *call) (r uintptr, err syscall.Errno, done bool) {
 	switch c.trap {
 	case syscall.SYS_OPENAT:
 		r, err = open(c)
 	case syscall.SYS_MKDIRAT:
 		err = mkdir(c)
-	case syscall.SYS_UNLINKAT:
+	case syscall.SYS_UNLINKAT: // (dirfd, path, flags)
 		err = changeEntries(c, protocol.Remove, 0)
-	case syscall.SYS_RENAMEAT, _SYS_RENAMEAT2:
-		if c.trap == _SYS_RENAMEAT2 && c.number(4) > _RENAME_NOREPLACE {
+	case syscall.SYS_RENAMEAT, _SYS_RENAMEAT2: // (olddirfd, oldpath, newdirfd, newpath, flags)
+		if flags := c.arg(4); c.trap == _SYS_RENAMEAT2 && flags > _RENAME_NOREPLACE {
 			return 0, devices.Unsupported("RENAME_EXCHANGE or RENAME_WHITEOUT", syscall.EINVAL), true
 		}
 		err = changeEntries(c, protocol.Rename, 0, 2)
-	case syscall.SYS_LINKAT:
+	case syscall.SYS_LINKAT: // (olddirfd, oldpath, newdirfd, newpath, flags)
 		err = changeEntries(c, protocol.Link, 0, 2)
-	case syscall.SYS_SYMLINKAT:
+	case syscall.SYS_SYMLINKAT: // (target, dirfd, linkpath)
 		err = changeEntries(c, protocol.Symlink, 1)
 	case syscall.SYS_TRUNCATE:
-		err = truncate(c.text(0), int64(c.number(1)))
+		length := int64(c.arg(1))
+		err = truncate(c.stringArg(0), length)
 	case syscall.SYS_FCHMODAT, _SYS_FCHMODAT2, syscall.SYS_FCHOWNAT, syscall.SYS_UTIMENSAT:
 		err = changeAttributes(c)
 	case _SYS_FSTATAT:
@@ -43,21 +44,21 @@ func onPath(c *call) (r uintptr, err syscall.Errno, done bool) {
 	case syscall.SYS_READLINKAT:
 		r, err = readlink(c)
 	case syscall.SYS_GETCWD:
-		r, err = getcwd(c.bytes(0))
+		r, err = getcwd(c.bufferArg(0))
 	case syscall.SYS_STATFS, syscall.SYS_FSTATFS:
-		_, err = c.kernel()
+		_, err = c.execute()
 		if err == 0 {
 			*(*syscall.Statfs_t)(c.Pointers[1]) = devices.Usage()
 		}
 	case syscall.SYS_FACCESSAT, _SYS_FACCESSAT2, syscall.SYS_CHDIR:
-		r, err = c.kernel()
+		r, err = c.execute()
 	default:
 		return 0, 0, false
 	}
 	return r, err, true
 }
 
-// isBelow reports whether a path is a directory or something in it.
+// isBelow reports whether path is dir or lies within dir.
 func isBelow(path, dir string) bool {
 	return stringslite.HasPrefix(path, dir) && (len(path) == len(dir) || path[len(dir)] == '/')
 }
@@ -65,7 +66,8 @@ func isBelow(path, dir string) bool {
 // executable is the path of the program's own file. The real path differs from run to run.
 const executable = "/proc/self/exe"
 
-// isHidden reports whether a file describes the real process or the real machine.
+// isHidden reports whether a file describes the real process or the host. Its content would differ between runs, so the
+// program gets ENOENT.
 func isHidden(path string) bool {
 	isOwn := path == executable || isBelow(path, protocol.RootPath) || isBelow(protocol.RootPath, path)
 	return isBelow(path, "/proc") && !isOwn ||
@@ -74,35 +76,35 @@ func isHidden(path string) bool {
 
 var pathBuffer [syscall.PathMax]byte
 
-// realPath returns the path of an open file.
+// realPath returns the host's path of an open file, or "" on failure.
 func realPath(fd uintptr) string {
 	link := "/proc/self/fd/" + strconv.Itoa(int(fd))
-	n, err := kernel(syscall.SYS_READLINKAT, _AT_FDCWD, link, unsafe.Pointer(&pathBuffer), len(pathBuffer))
+	n, err := rawSyscall(syscall.SYS_READLINKAT, _AT_FDCWD, link, unsafe.Pointer(&pathBuffer), len(pathBuffer))
 	if err != 0 {
 		return ""
 	}
 	return string(pathBuffer[:n])
 }
 
-// relative returns a real path as a path on the disk.
-func relative(real string) (path string, isOnDisk bool) {
+// diskPath converts a path of the host to the name that the simulated disk uses, such as "./dir/file".
+func diskPath(real string) (path string, isOnDisk bool) {
 	if !isBelow(real, root) {
 		return "", false
 	}
 	return "." + real[len(root):], true
 }
 
-// A name is an entry of a directory.
-type name struct {
+// A dirEntry is a directory entry, which need not exist.
+type dirEntry struct {
 	path     string // on the disk, or as the program has given it
 	isOnDisk bool
 	dir      uint64 // the real inode of the directory
 }
 
-// name returns the name that two arguments of a call stand for: a directory and a path. The kernel resolves all but
-// the last element.
-func (c *call) name(i int) (name, syscall.Errno) {
-	path := c.text(i + 1)
+// resolveEntry decodes the arguments i and i+1 as (dirfd, path). It resolves symbolic links in all but the last
+// component of the path.
+func (c *call) resolveEntry(i int) (dirEntry, syscall.Errno) {
+	path := c.stringArg(i + 1)
 	end := len(path)
 	for end > 1 && path[end-1] == '/' {
 		end--
@@ -112,57 +114,58 @@ func (c *call) name(i int) (name, syscall.Errno) {
 		begin--
 	}
 
-	fd, err := kernel(syscall.SYS_OPENAT, c.number(i), path[:begin]+".", _O_PATH|syscall.O_CLOEXEC)
+	fd, err := rawSyscall(syscall.SYS_OPENAT, c.arg(i), path[:begin]+".", _O_PATH|syscall.O_CLOEXEC)
 	if err != 0 {
-		return name{}, err
+		return dirEntry{}, err
 	}
-	defer kernel(syscall.SYS_CLOSE, fd)
+	defer rawSyscall(syscall.SYS_CLOSE, fd)
 	real := realPath(fd)
 	if real == "" {
-		return name{}, devices.Unsupported("a path of more than 4,000 bytes", syscall.ENAMETOOLONG)
+		return dirEntry{}, devices.Unsupported("a path of more than 4,000 bytes", syscall.ENAMETOOLONG)
 	}
-	if dir, isOnDisk := relative(real); isOnDisk {
-		return name{path: dir + "/" + path[begin:end], isOnDisk: true, dir: stat(fd).Ino}, 0
+	if dir, isOnDisk := diskPath(real); isOnDisk {
+		return dirEntry{path: dir + "/" + path[begin:end], isOnDisk: true, dir: stat(fd).Ino}, 0
 	}
-	return name{path: path}, 0
+	return dirEntry{path: path}, 0
 }
 
-// refuse returns the error for a change outside of the machine's directory.
-func (n name) refuse() syscall.Errno { return devices.RefuseChange(n.path) }
+// refuse reports an attempt to change an entry outside of the machine's directory, and returns EROFS.
+func (n dirEntry) refuse() syscall.Errno { return devices.RefuseChange(n.path) }
 
-// exists reports whether the first two arguments of a call name a file.
+// exists follows the arguments (dirfd, path), and returns the real status of that file if there is one.
 func (c *call) exists() (st syscall.Stat_t, exists bool) {
-	_, err := kernel(_SYS_FSTATAT, c.number(0), c.Pointers[1], unsafe.Pointer(&st))
+	_, err := rawSyscall(_SYS_FSTATAT, c.fd(), c.Pointers[1], unsafe.Pointer(&st))
 	return st, err == 0
 }
 
-// leadsOutside reports whether the first two arguments of a call name a file outside of the machine's directory,
+// leadsOutside reports whether the arguments (dirfd, path) name an existing file outside of the machine's directory,
 // perhaps through a symbolic link.
 func (c *call) leadsOutside() bool {
-	target, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], _O_PATH)
+	target, err := rawSyscall(syscall.SYS_OPENAT, c.fd(), c.Pointers[1], _O_PATH)
 	if err != 0 {
 		return false
 	}
-	defer kernel(syscall.SYS_CLOSE, target)
-	_, isOnDisk := relative(realPath(target))
+	defer rawSyscall(syscall.SYS_CLOSE, target)
+	_, isOnDisk := diskPath(realPath(target))
 	return !isOnDisk
 }
 
-// open handles openat. It emulates a few special files, and reports files on the disk to the test.
+// open handles openat(dirfd, path, flags, mode). It emulates a few special files, and reports files on the disk to the
+// test.
 func open(c *call) (uintptr, syscall.Errno) {
-	path := c.text(1)
-	flags := c.number(2)
+	path := c.stringArg(1)
+	flags := c.arg(2)
 	switch {
 	case path == "/dev/null":
-		return c.kernel()
+		return c.execute()
 	case path == "/dev/stdout" || path == "/dev/stderr" || path == "/proc/self/fd/1" || path == "/proc/self/fd/2":
 		return openDevice(output)
 	case path == "/dev/urandom" || path == "/dev/random":
 		return openDevice(random)
 	case path == "/etc/hosts":
 		hosts := devices.Machine.Hosts
-		fd, err := kernel(_SYS_MEMFD_CREATE, "hosts")
-		kernel(syscall.SYS_PWRITE64, fd, unsafe.Pointer(unsafe.SliceData(hosts)), len(hosts))
+		fd, err := rawSyscall(_SYS_MEMFD_CREATE, "hosts")
+		rawSyscall(syscall.SYS_PWRITE64, fd, unsafe.Pointer(unsafe.SliceData(hosts)), len(hosts))
 		return fd, err
 	case isHidden(path) || path == "/proc/self/fd":
 		return 0, syscall.ENOENT
@@ -179,25 +182,26 @@ func open(c *call) (uintptr, syscall.Errno) {
 	}
 
 	// Durability is simulated, so the real file needs neither O_DIRECT nor O_SYNC.
-	c.setNumber(2, flags&^(syscall.O_DIRECT|syscall.O_SYNC))
-	fd, err := c.kernel()
+	c.setArg(2, flags&^(syscall.O_DIRECT|syscall.O_SYNC))
+	fd, err := c.execute()
 	if err != 0 {
 		return 0, err
 	}
-	if path, isOnDisk := relative(realPath(fd)); isOnDisk {
-		f := &file{File: devices.Opened(fd, path, flags, isNew), use: onDisk}
-		f.copyTo(fd)
+	if path, isOnDisk := diskPath(realPath(fd)); isOnDisk {
+		f := &file{File: devices.Opened(fd, path, flags, isNew), kind: onDisk}
+		f.installAt(fd)
 	}
 	return fd, 0
 }
 
-// prepareOpen returns an error if the call may not change its file. It reports whether the call creates the file.
+// prepareOpen returns the error with which the simulation refuses an openat, or 0. If the syscall will create the file,
+// prepareOpen also updates the modification time of the directory.
 func prepareOpen(c *call) (isNew bool, err syscall.Errno) {
-	flags := c.number(2)
+	flags := c.arg(2)
 	if flags&(syscall.O_ACCMODE|syscall.O_CREAT|syscall.O_TRUNC) == 0 {
 		return false, 0
 	}
-	n, err := c.name(0)
+	n, err := c.resolveEntry(0)
 	if err != 0 {
 		return false, err
 	}
@@ -206,7 +210,7 @@ func prepareOpen(c *call) (isNew bool, err syscall.Errno) {
 	} else if exists {
 		return false, 0
 	}
-	length, readlinkErr := kernel(syscall.SYS_READLINKAT, c.number(0), c.Pointers[1], unsafe.Pointer(&pathBuffer),
+	length, readlinkErr := rawSyscall(syscall.SYS_READLINKAT, c.fd(), c.Pointers[1], unsafe.Pointer(&pathBuffer),
 		len(pathBuffer))
 	switch {
 	case flags&syscall.O_CREAT == 0:
@@ -225,32 +229,34 @@ func prepareOpen(c *call) (isNew bool, err syscall.Errno) {
 
 // prepareOpenOfLink is prepareOpen for a symbolic link whose target does not exist.
 func prepareOpenOfLink(c *call, target string) (isNew bool, err syscall.Errno) {
+	flags := c.arg(2)
 	var st syscall.Stat_t
-	_, err = kernel(_SYS_FSTATAT, c.number(0), c.Pointers[1], unsafe.Pointer(&st))
-	if err != syscall.ENOENT || c.number(2)&(syscall.O_EXCL|syscall.O_NOFOLLOW) != 0 {
-		return false, 0 // The kernel refuses it.
+	_, err = rawSyscall(_SYS_FSTATAT, c.fd(), c.Pointers[1], unsafe.Pointer(&st))
+	if err != syscall.ENOENT || flags&(syscall.O_EXCL|syscall.O_NOFOLLOW) != 0 {
+		return false, 0 // The real openat will fail, so it creates nothing.
 	}
-	dir := c.text(1)
+	dir := c.stringArg(1)
 	if target[0] == '/' { // Only a relative target starts from the directory of the link.
 		dir = ""
 	}
 	for dir != "" && dir[len(dir)-1] != '/' {
 		dir = dir[:len(dir)-1]
 	}
-	opening := newCall(syscall.SYS_OPENAT, c.number(0), dir+target, c.number(2))
+	opening := newCall(syscall.SYS_OPENAT, c.fd(), dir+target, flags)
 	return prepareOpen(&opening)
 }
 
 // openDevice opens an emulated device. A descriptor of /dev/null reserves its number.
-func openDevice(u use) (uintptr, syscall.Errno) {
-	fd, err := kernel(syscall.SYS_OPENAT, _AT_FDCWD, "/dev/null", syscall.O_RDWR|syscall.O_CLOEXEC)
+func openDevice(kind fileKind) (uintptr, syscall.Errno) {
+	fd, err := rawSyscall(syscall.SYS_OPENAT, _AT_FDCWD, "/dev/null", syscall.O_RDWR|syscall.O_CLOEXEC)
 	if err == 0 {
-		f := &file{use: u}
-		f.copyTo(fd)
+		f := &file{kind: kind}
+		f.installAt(fd)
 	}
 	return fd, err
 }
 
+// mkdir handles mkdirat(dirfd, path, mode).
 func mkdir(c *call) syscall.Errno {
 	if _, exists := c.exists(); exists {
 		return syscall.EEXIST
@@ -266,24 +272,24 @@ func mkdir(c *call) syscall.Errno {
 	return err
 }
 
-// reportMode reports the mode of the file that the first two arguments of a call name.
+// reportMode reports the mode of the file that the arguments (dirfd, path) name.
 func (c *call) reportMode() {
-	if fd, err := kernel(syscall.SYS_OPENAT, c.number(0), c.Pointers[1], _O_PATH); err == 0 {
+	if fd, err := rawSyscall(syscall.SYS_OPENAT, c.fd(), c.Pointers[1], _O_PATH); err == 0 {
 		reportMode(fd)
-		kernel(syscall.SYS_CLOSE, fd)
+		rawSyscall(syscall.SYS_CLOSE, fd)
 	}
 }
 
 // changeEntries makes and reports a call that changes directories. Each of arguments is the index of a
 // directory descriptor that is followed by a path. The last pair names the entry that is created or removed.
 func changeEntries(c *call, kind protocol.Kind, arguments ...int) syscall.Errno {
-	var names []name
+	var names []dirEntry
 	var old, path string
 	if kind == protocol.Symlink {
-		path = c.text(0)
+		path = c.stringArg(0)
 	}
 	for _, i := range arguments {
-		n, err := c.name(i)
+		n, err := c.resolveEntry(i)
 		if err != 0 {
 			return err
 		}
@@ -298,7 +304,7 @@ func changeEntries(c *call, kind protocol.Kind, arguments ...int) syscall.Errno 
 		path = n.path
 	}
 	devices.BeforeChange()
-	if _, err := c.kernel(); err != 0 {
+	if _, err := c.execute(); err != 0 {
 		return err
 	}
 	for _, n := range names {
@@ -308,6 +314,7 @@ func changeEntries(c *call, kind protocol.Kind, arguments ...int) syscall.Errno 
 	return 0
 }
 
+// truncate implements truncate(2). The simulated disk only resizes open files, so it opens the file first.
 func truncate(path string, length int64) syscall.Errno {
 	opening := newCall(syscall.SYS_OPENAT, _AT_FDCWD, path, syscall.O_WRONLY|syscall.O_CLOEXEC)
 	fd, err := open(&opening)
@@ -315,7 +322,7 @@ func truncate(path string, length int64) syscall.Errno {
 		return err
 	}
 	defer release(fd)
-	defer kernel(syscall.SYS_CLOSE, fd)
+	defer rawSyscall(syscall.SYS_CLOSE, fd)
 	if !descriptors[fd].isOnDisk() { // It is a device.
 		return syscall.EINVAL
 	}
@@ -326,16 +333,16 @@ func truncate(path string, length int64) syscall.Errno {
 // the times until the next start.
 func changeAttributes(c *call) syscall.Errno {
 	if c.Pointers[1] == nil { // futimens
-		if !descriptors[c.number(0)].isOnDisk() {
+		if !descriptors[c.fd()].isOnDisk() {
 			return 0
 		}
-		devices.SetTimes(stat(c.number(0)).Ino, (*[2]syscall.Timespec)(c.Pointers[2]))
+		devices.SetTimes(stat(c.fd()).Ino, (*[2]syscall.Timespec)(c.Pointers[2]))
 		return 0
 	}
 	if c.leadsOutside() {
-		return name{path: c.text(1)}.refuse()
+		return dirEntry{path: c.stringArg(1)}.refuse()
 	}
-	_, err := c.kernel()
+	_, err := c.execute()
 	if st, exists := c.exists(); exists && err == 0 && c.trap == syscall.SYS_UTIMENSAT {
 		devices.SetTimes(st.Ino, (*[2]syscall.Timespec)(c.Pointers[2]))
 	}
@@ -343,42 +350,44 @@ func changeAttributes(c *call) syscall.Errno {
 	return err
 }
 
-// statPath hides that the path of the machine's directory has symbolic links. Otherwise a program could find its real
-// path, which differs from run to run.
+// statPath handles fstatat(dirfd, path, statbuf, flags). It hides that [protocol.RootPath] contains symbolic links.
+// Otherwise a program could find the real path of its directory, which differs from run to run.
 func statPath(c *call) syscall.Errno {
-	path := c.text(1)
+	path := c.stringArg(1)
 	if isHidden(path) {
 		return syscall.ENOENT
 	}
 	if path != "" && isBelow(protocol.RootPath, path) || path == executable {
-		c.setNumber(3, 0) // clears AT_SYMLINK_NOFOLLOW
+		c.setArg(3, 0) // clears AT_SYMLINK_NOFOLLOW
 	}
-	_, err := c.kernel()
+	_, err := c.execute()
 	if err == 0 {
-		adjust((*syscall.Stat_t)(c.Pointers[2]))
+		normalizeStat((*syscall.Stat_t)(c.Pointers[2]))
 	}
 	return err
 }
 
+// readlink handles readlinkat(dirfd, path, buf, size). It hides the same links as [statPath].
 func readlink(c *call) (uintptr, syscall.Errno) {
-	switch path := c.text(1); {
+	switch path := c.stringArg(1); {
 	case path == executable:
-		return uintptr(copy(c.bytes(2), path)), 0
+		return uintptr(copy(c.bufferArg(2), path)), 0
 	case isHidden(path):
 		return 0, syscall.ENOENT
 	case isBelow(protocol.RootPath, path):
 		return 0, syscall.EINVAL
 	}
-	return c.kernel()
+	return c.execute()
 }
 
+// getcwd implements getcwd(2), and shows the machine's directory as [protocol.RootPath].
 func getcwd(buffer []byte) (uintptr, syscall.Errno) {
-	n, err := kernel(syscall.SYS_GETCWD, unsafe.Pointer(&pathBuffer), len(pathBuffer))
+	n, err := rawSyscall(syscall.SYS_GETCWD, unsafe.Pointer(&pathBuffer), len(pathBuffer))
 	if err != 0 {
 		return 0, err
 	}
 	dir := string(pathBuffer[:n-1])
-	if path, isOnDisk := relative(dir); isOnDisk {
+	if path, isOnDisk := diskPath(dir); isOnDisk {
 		dir = protocol.RootPath + path[1:]
 	}
 	if len(dir) >= len(buffer) {

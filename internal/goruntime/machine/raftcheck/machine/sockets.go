@@ -12,16 +12,18 @@ import (
 	"raftcheck/protocol"
 )
 
-// A socket wakes the goroutines of its descriptors.
+// A socket connects a simulated socket to its descriptors, and through them to Go's network poller.
 type socket struct {
 	*devices.Socket
 	descriptors []uintptr
-	blocks      bool // the program expects that calls wait
+	blocks      bool // O_NONBLOCK is off; a syscall that would have to block is reported as unsupported
 }
 
-// byDescriptor begins with runtime.MachineFirstSocket. It has nil for a descriptor that is free.
+// byDescriptor holds the socket of each descriptor, at the index fd - runtime.MachineFirstSocket. A free descriptor has
+// nil.
 var byDescriptor []*socket
 
+// socketOf returns the simulated socket of a descriptor, or nil.
 func socketOf(fd uintptr) *socket {
 	if i := fd - runtime.MachineFirstSocket; i < uintptr(len(byDescriptor)) {
 		return byDescriptor[i]
@@ -48,7 +50,7 @@ func openSocket(device *devices.Socket, blocks bool) (uintptr, syscall.Errno) {
 	return s.open()
 }
 
-// open gives the socket a further descriptor.
+// open allocates the lowest free descriptor for the socket.
 func (s *socket) open() (uintptr, syscall.Errno) {
 	i := 0
 	for i < len(byDescriptor) && byDescriptor[i] != nil {
@@ -82,7 +84,8 @@ func (s *socket) release(fd uintptr) {
 	}
 }
 
-// copyOut writes an address or an option with its size, unless the pointer is nil.
+// copyOut returns a socket address or option to the program, unless to is nil. size points to a socklen_t, which holds
+// the size of the buffer and receives the value's full length.
 func copyOut(value []byte, to, size unsafe.Pointer) {
 	if to != nil {
 		copy(unsafe.Slice((*byte)(to), *(*uint32)(size)), value)
@@ -90,46 +93,48 @@ func copyOut(value []byte, to, size unsafe.Pointer) {
 	}
 }
 
-// handle makes a system call on the socket.
+// handle emulates a syscall whose first argument is a descriptor of the socket.
 func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 	switch c.trap {
-	case syscall.SYS_BIND:
-		return 0, s.Bind(c.bytes(1))
+	case syscall.SYS_BIND: // (fd, addr, addrlen)
+		return 0, s.Bind(c.bufferArg(1))
 	case syscall.SYS_LISTEN:
 		return 0, s.Listen()
-	case syscall.SYS_CONNECT:
-		return 0, s.Connect(c.bytes(1))
-	case syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4:
+	case syscall.SYS_CONNECT: // (fd, addr, addrlen)
+		return 0, s.Connect(c.bufferArg(1))
+	case syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4: // (fd, addr, addrlen, flags)
 		accepted, err := s.Accept()
 		if err != 0 {
 			return 0, err
 		}
 		name, _ := accepted.PeerName()
 		copyOut(name, c.Pointers[1], c.Pointers[2])
-		blocks := c.trap == syscall.SYS_ACCEPT || c.number(3)&syscall.SOCK_NONBLOCK == 0
+		flags := c.arg(3) // only meaningful for accept4
+		blocks := c.trap == syscall.SYS_ACCEPT || flags&syscall.SOCK_NONBLOCK == 0
 		return openSocket(accepted, blocks)
-	case syscall.SYS_GETSOCKNAME:
+	case syscall.SYS_GETSOCKNAME: // (fd, addr, addrlen)
 		copyOut(s.Name(), c.Pointers[1], c.Pointers[2])
-	case syscall.SYS_GETPEERNAME:
+	case syscall.SYS_GETPEERNAME: // (fd, addr, addrlen)
 		name, err := s.PeerName()
 		copyOut(name, c.Pointers[1], c.Pointers[2])
 		return 0, err
 	case syscall.SYS_READ:
-		r, err := s.Read(c.bytes(1), 0)
-		return uintptr(r.Bytes), err
-	case syscall.SYS_RECVFROM:
-		r, err := s.Read(c.bytes(1), c.number(3))
+		r, err := s.Read(c.bufferArg(1), 0)
+		return uintptr(r.Copied), err
+	case syscall.SYS_RECVFROM: // (fd, buf, size, flags, addr, addrlen)
+		flags := c.arg(3)
+		r, err := s.Read(c.bufferArg(1), flags)
 		if err == 0 {
 			copyOut(r.Sender, c.Pointers[4], c.Pointers[5])
 		}
-		return uintptr(r.Bytes), err
+		return uintptr(r.Copied), err
 	case syscall.SYS_RECVMSG:
 		return s.receiveMessage(c)
-	case syscall.SYS_WRITE, syscall.SYS_SENDTO:
-		return s.Write(c.bytes(1), c.bytes(4))
+	case syscall.SYS_WRITE, syscall.SYS_SENDTO: // (fd, buf, size, flags, addr, addrlen)
+		return s.Write(c.bufferArg(1), c.bufferArg(4))
 	case syscall.SYS_WRITEV:
-		return s.Write(s.gather(c.vector(1)), nil)
-	case syscall.SYS_SENDMSG:
+		return s.Write(s.gather(c.iovecArg(1)), nil)
+	case syscall.SYS_SENDMSG: // (fd, msg, flags)
 		m := (*syscall.Msghdr)(c.Pointers[1])
 		if m.Controllen > 0 {
 			reportUnsupported("sent a control message")
@@ -137,33 +142,37 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 		}
 		return s.Write(s.gather(unsafe.Slice(m.Iov, m.Iovlen)), unsafe.Slice(m.Name, m.Namelen))
 	case syscall.SYS_SHUTDOWN:
-		s.Shutdown(c.number(1))
+		how := c.arg(1)
+		s.Shutdown(how)
 	case syscall.SYS_CLOSE:
-		s.release(c.number(0))
+		s.release(c.fd())
 	default:
 		return s.handleOption(c)
 	}
 	return 0, 0
 }
 
+// receiveMessage handles recvmsg(fd, msg, flags). Only a single buffer is supported.
 func (s *socket) receiveMessage(c *call) (uintptr, syscall.Errno) {
 	m := (*syscall.Msghdr)(c.Pointers[1])
 	if m.Iovlen != 1 {
 		return 0, c.refuse()
 	}
-	r, err := s.Read(unsafe.Slice(m.Iov.Base, m.Iov.Len), c.number(2))
+	flags := c.arg(2)
+	r, err := s.Read(unsafe.Slice(m.Iov.Base, m.Iov.Len), flags)
 	m.Controllen = 0
 	m.Flags = 0
-	if r.Size > r.Bytes {
+	if r.MessageSize > r.Copied {
 		m.Flags = syscall.MSG_TRUNC
 	}
 	if err == 0 {
 		copyOut(r.Sender, unsafe.Pointer(m.Name), unsafe.Pointer(&m.Namelen))
 	}
-	return uintptr(r.Bytes), err
+	return uintptr(r.Copied), err
 }
 
-// gather returns the content of several buffers. It leaves out what a stream has no room for.
+// gather concatenates the buffers of a write. It stops after the first one that overflows the send buffer, because a
+// stream would not accept the rest.
 func (s *socket) gather(vector []syscall.Iovec) []byte {
 	size := int64(0)
 	for i, v := range vector {
@@ -179,7 +188,9 @@ func (s *socket) gather(vector []syscall.Iovec) []byte {
 func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
 	switch c.trap {
 	case syscall.SYS_SETSOCKOPT:
-		if err := s.SetOption(c.number(1), c.number(2), c.bytes(3)); err != syscall.ENOPROTOOPT {
+		level := c.arg(1)
+		name := c.arg(2)
+		if err := s.SetOption(level, name, c.bufferArg(3)); err != syscall.ENOPROTOOPT {
 			return 0, err
 		}
 		_, caller := callingFunction()
@@ -188,7 +199,7 @@ func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
 	case syscall.SYS_GETSOCKOPT:
 		return 0, s.getOption(c)
 	case syscall.SYS_FCNTL:
-		switch command := c.number(1); {
+		switch command := c.arg(1); {
 		case isDuplication(command):
 			return s.open()
 		case command == syscall.F_GETFL && s.blocks:
@@ -196,7 +207,8 @@ func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
 		case command == syscall.F_GETFL:
 			return syscall.O_RDWR | syscall.O_NONBLOCK, 0
 		case command == syscall.F_SETFL:
-			s.blocks = c.number(2)&syscall.O_NONBLOCK == 0
+			flags := c.arg(2)
+			s.blocks = flags&syscall.O_NONBLOCK == 0
 		}
 	case syscall.SYS_DUP:
 		return s.open()
@@ -209,12 +221,15 @@ func (s *socket) handleOption(c *call) (uintptr, syscall.Errno) {
 }
 
 func (c *call) describeOption() string {
-	return "the socket option " + strconv.Itoa(int(c.number(2))) + " of level " + strconv.Itoa(int(c.number(1)))
+	level := int(c.arg(1))
+	name := int(c.arg(2))
+	return "the socket option " + strconv.Itoa(name) + " of level " + strconv.Itoa(level)
 }
 
+// getOption handles getsockopt(fd, level, optname, optval, optlen).
 func (s *socket) getOption(c *call) syscall.Errno {
-	level := c.number(1)
-	name := c.number(2)
+	level := c.arg(1)
+	name := c.arg(2)
 	switch value := s.Option(level, name); {
 	case value != nil:
 		copyOut(value, c.Pointers[3], c.Pointers[4])
@@ -228,17 +243,17 @@ func (s *socket) getOption(c *call) syscall.Errno {
 	return 0
 }
 
-// socketFileSize marks the regular file that stands for a Unix socket. The simulated disk keeps only names and content.
-// The file has this size, and is one hole.
+// socketFileSize marks the regular file that stands for a Unix socket. The simulated disk keeps only names and content,
+// so a socket is stored as a sparse file of this unusual size.
 const socketFileSize = 3*4096 + 1237
 
 // resolveSocket implements [devices.Process.ResolveSocket].
 func resolveSocket(path string) (string, syscall.Errno) {
-	if _, err := kernel(syscall.SYS_FACCESSAT, _AT_FDCWD, path, 0); err != 0 {
+	if _, err := rawSyscall(syscall.SYS_FACCESSAT, _AT_FDCWD, path, 0); err != 0 {
 		return "", err
 	}
 	lookup := newCall(0, _AT_FDCWD, path)
-	n, err := lookup.name(0)
+	n, err := lookup.resolveEntry(0)
 	return n.path, err
 }
 
@@ -252,6 +267,6 @@ func createSocketFile(path string) syscall.Errno {
 		return err
 	}
 	defer release(fd)
-	defer kernel(syscall.SYS_CLOSE, fd)
+	defer rawSyscall(syscall.SYS_CLOSE, fd)
 	return descriptors[fd].Resize(fd, socketFileSize)
 }

@@ -14,10 +14,10 @@ type header struct {
 
 const headerSize = int(unsafe.Sizeof(header{}))
 
-// A Box is memory with records. Its first eight bytes are the number of bytes that follow.
+// A Box is a queue of records in shared memory. Its first eight bytes hold the total size of the records that follow.
 type Box []byte
 
-// The kernel provides only the pages that are used.
+// The boxes can be this large, because the kernel only allocates the pages that are touched.
 const (
 	outboxSize  = 1 << 30
 	inboxSize   = 1 << 28
@@ -27,8 +27,8 @@ const (
 	SharedSize = outboxSize + inboxSize + environSize
 )
 
-// Boxes returns the parts of the shared memory. The data of each record in environ are a variable that the process can
-// look up. These variables are not in its heap, so they do not change its addresses.
+// Boxes splits the shared memory. Each record in environ holds an environment variable as NAME=value. These variables
+// stay outside of the process's heap, so they do not affect its layout.
 func Boxes(shared []byte) (inbox, outbox, environ Box) {
 	return shared[:inboxSize], shared[inboxSize:][:outboxSize], shared[inboxSize+outboxSize:]
 }
@@ -51,7 +51,7 @@ func (b Box) Append(r Record) bool {
 	return true
 }
 
-// All yields the records. Their data are in the box.
+// All yields the records in order. Their data point into the box, and are only valid until it is reused.
 func (b Box) All() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		for at := lengthSize; at < lengthSize+*b.used(); {

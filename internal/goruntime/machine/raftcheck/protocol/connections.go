@@ -8,7 +8,7 @@ import (
 // ReceiveBuffer is the size of a receive buffer, unless the program sets it. It is the default of Linux.
 const ReceiveBuffer = 128 << 10
 
-// SegmentSize is the most data that a packet of TCP has on Ethernet.
+// SegmentSize is TCP's maximum segment size on Ethernet, in bytes.
 const SegmentSize = 1448
 
 // Options are the options of a socket that the test needs.
@@ -20,5 +20,5 @@ type Options struct {
 	ResetsOnClose  bool
 }
 
-// Bytes returns the memory of the options.
+// Bytes returns the memory of the struct without copying it. That is the encoding of a [SetOptions] record.
 func (o *Options) Bytes() []byte { return unsafe.Slice((*byte)(unsafe.Pointer(o)), unsafe.Sizeof(*o)) }

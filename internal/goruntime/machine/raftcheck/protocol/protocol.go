@@ -96,7 +96,7 @@ const (
 const (
 	Exited         Kind = iota + 250 // see [ExitedArgs]
 	Thread                           // see [ThreadArgs]
-	Calls                            // Data has a [Call] for each system call
+	Calls                            // Data has a [Call] for each syscall
 	Stderr                           // a process has written Data to descriptor 2, wherever that leads
 	Busiest                          // the running process that has done the most work has the command line Data
 	ScratchSynced                    // the program has synced the path Data, which its next start will not find
@@ -112,10 +112,10 @@ const (
 	ByHost                         // It has got a signal from outside of the simulation.
 )
 
-// A Call is a system call of a program.
+// A Call is a syscall of a program.
 type Call struct {
 	At             int64  // on the monotonic clock
-	Hash           uint64 // of its place, and of the data that it writes
+	Hash           uint64 // of the instruction's address, and of the data that it writes
 	Thread, Number int32
 }
 
@@ -125,7 +125,7 @@ type Impact int64
 const (
 	Harmless  Impact = iota // The limit cannot cause a failure.
 	Probed                  // Runtimes probe the feature and fall back. At worst, the cluster does not form.
-	Optional                // The feature is optional for many programs, including any that has worked since.
+	Optional                // Many programs can do without the feature. Harmless if the program then works.
 	Harmful                 // The limit can cause a failure at any time.
 	Preempted               // A computation was paused, so its virtual duration depends on the host's speed.
 )
@@ -133,7 +133,7 @@ const (
 // A process interrupts a step with these kinds.
 const (
 	Waiting  Kind = iota + 300 // asks the test to apply the earlier records
-	Changing                   // a change of a file follows, unless its call fails
+	Changing                   // a change of a file follows, unless its syscall fails
 	Adopt                      // see [AdoptArgs]
 	AskRoom                    // see [AskRoomArgs]
 )
