@@ -17,8 +17,8 @@ type refusal struct {
 	address string
 }
 
-// isPrivate reports whether an address with a port only reaches the machine that uses it.
-func (c *Cluster) isPrivate(address string) bool {
+// isMachineLocal reports whether an address with a port only reaches the machine that uses it.
+func (c *Cluster) isMachineLocal(address string) bool {
 	parsed, err := netip.ParseAddrPort(address)
 	return err == nil && parsed.Addr().IsLoopback() &&
 		!slices.ContainsFunc(c.machines, func(m *Machine) bool { return Host(m.number) == parsed.Addr().String() })
@@ -35,7 +35,7 @@ func (c *Cluster) DescribeRefusals(since time.Duration) (sentences []string) {
 			continue
 		}
 		text := fmt.Sprintf("connects to %s, where nothing listens", r.address)
-		if c.isPrivate(r.address) {
+		if c.isMachineLocal(r.address) {
 			text += ". This is its own machine; a server is at Node.Host"
 		}
 		if r.from == c.config.Servers {
@@ -49,7 +49,8 @@ func (c *Cluster) DescribeRefusals(since time.Duration) (sentences []string) {
 	return append(ofClients, sentences...)
 }
 
-// DescribeListeners says where the process accepts connections. The text lacks a subject.
+// DescribeListeners says where the process accepts connections, as in "listens on 127.0.1.1:80". The caller puts the
+// server's name in front.
 func (m *Machine) DescribeListeners() string {
 	defer m.lock()()
 	if m.instance == nil || len(m.instance.sockets.listeners) == 0 {
@@ -57,7 +58,7 @@ func (m *Machine) DescribeListeners() string {
 	}
 	var addresses []string
 	for _, l := range m.instance.sockets.listeners {
-		if m.cluster.isPrivate(l.address) {
+		if m.cluster.isMachineLocal(l.address) {
 			l.address += " (which other machines cannot reach; use Node.Host)"
 		}
 		addresses = append(addresses, l.address)
@@ -71,26 +72,27 @@ func (m *Machine) HasAcceptedClient() bool {
 	return m.hasAcceptedClient
 }
 
-// noteListen records that the process listens at an address, unless that is the path of a Unix socket.
+// noteListen records that the process listens at a TCP address, and ignores Unix sockets. Using the network shows that
+// the program has got past its [protocol.Probed] limits, so they are forgotten.
 func (in *instance) noteListen(address string) {
 	parsed, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return
 	}
 
-	in.probes = nil
+	in.probedLimits = nil
 	if in.number < in.cluster.config.Servers {
 		in.cluster.serverPorts[parsed.Port()] = true
 	}
 }
 
-// noteDial records that the process connects to a machine.
+// noteDial records that the process connects to another machine. Like noteListen, it forgets the probed limits.
 func (in *instance) noteDial(to *Machine, address netip.AddrPort) {
 	if to == in.Machine {
 		return
 	}
 
-	in.probes = nil
+	in.probedLimits = nil
 	if in.isClient() {
 		in.cluster.clientPorts[address.Port()] = true
 		in.cluster.clientDialedAt = in.cluster.net.Now()
@@ -104,8 +106,8 @@ func (c *Cluster) ClientDialedAt() time.Duration {
 	return c.clientDialedAt
 }
 
-// Ports returns, in order, the TCP ports of servers that the clients have dialed, and those on which a server has
-// ever listened.
+// Ports returns the TCP ports of servers that the clients have dialed, and those on which a server has ever listened.
+// Both are sorted.
 func (c *Cluster) Ports() (dialed, opened []uint16) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,12 +14,13 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// The go command replaces a binary in the cache when its source has changed. So a test runs its own link to the binary.
-// A variable has the path of this link, and the test's workers inherit it.
+// The go command replaces a cached binary when its source has changed, perhaps while another test is using it. So each
+// test runs a private hard link to the binary. An environment variable passes the link's path to the test's workers.
 
-// Locate returns the results of [Build] in this process, or in its parent.
+// Locate returns the binaries that [Build] has produced in this process or its parent. For a program with a Command, it
+// looks up the servers' executables instead.
 func Locate(p programiface.Program, race bool) (Binaries, error) {
-	b, err := inCache(p, race)
+	b, err := cachePaths(p, race)
 	if b.Race && runtime.GOARCH != "amd64" {
 		return b, errors.New("raftcheck can run Program.Main with -race only on amd64; run this test without -race")
 	}
@@ -48,7 +49,7 @@ func FindCommand(name string) (string, error) {
 	return filepath.Abs(path)
 }
 
-// links returns the links to binaries in the cache.
+// links replaces each path in the cache by that of this test's link, or by "" if there is none.
 func (b Binaries) links() Binaries {
 	b.Main = os.Getenv(variableOf(b.Main))
 	b.From = os.Getenv(variableOf(b.From))
@@ -61,7 +62,8 @@ func variableOf(cached string) string {
 	return "RAFTCHECK_BINARY_" + filepath.Base(filepath.Dir(cached))
 }
 
-// linkDirs has the directories with the links as keys. Without a reference, such a directory would be removed early.
+// linkDirs keeps the temporary directories of the links reachable, as its keys. Without a reference, such a directory
+// would be removed while the test still runs.
 var linkDirs sync.Map
 
 // linkBinary makes the link to a binary that was just built, and records its checksum.
@@ -89,7 +91,8 @@ func linkBinary(cached string) error {
 
 func checksum(content []byte) string { return fmt.Sprintf("%x\n", sha256.Sum256(content)) }
 
-// removeIfDamaged removes a binary that is not the result of a complete build. The go command only reads its beginning.
+// removeIfDamaged removes a cached binary that does not match its checksum. The go command only reads the build ID at
+// the beginning, and would take a truncated binary to be up to date.
 func removeIfDamaged(cached string) {
 	content, _ := os.ReadFile(cached)
 	if sum, _ := os.ReadFile(cached + ".sum"); string(sum) != checksum(content) {

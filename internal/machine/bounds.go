@@ -9,17 +9,19 @@ import (
 
 // These bounds keep a program from taking all memory of the real machine.
 const (
-	// MaxMemory is the number of bytes that a process may keep in memory. Its garbage collector aims at less.
+	// MaxMemory limits the resident bytes of a process. A Go program from [Build] gets a lower GOMEMLIMIT, so that it
+	// collects garbage first.
 	MaxMemory = 2 << 30
-	// diskSize is the number of bytes of all files. Holes do not count, and so neither does fallocate.
+	// diskSize is the capacity of a simulated disk in bytes. Holes do not count, and fallocate only makes holes.
 	diskSize = 256 << 20
-	// DiskMemory is the most bytes that a disk takes in the test. It has the cached and the durable content.
+	// DiskMemory bounds the bytes that one disk occupies in the test's memory, which holds both the cached and the
+	// durable content.
 	DiskMemory = 3 * diskSize
-	// maxUnsynced is the number of bytes after which the kernel writes them to the disk without a sync.
+	// maxUnsynced is the number of dirty bytes above which the simulated kernel writes them back without an fsync.
 	maxUnsynced = 32 << 20
 	// maxLineLength is the number of bytes after which a line of the output is broken.
 	maxLineLength = 64 << 10
-	// maxOutput is how many bytes are kept of what println and C code print.
+	// maxOutput limits the bytes that are kept of a process's real standard error, to which println and C code write.
 	maxOutput = 4 << 20
 )
 

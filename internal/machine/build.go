@@ -30,9 +30,9 @@ type Binaries struct {
 	Race bool
 }
 
-// inCache returns where the go command puts the parts of a program. It updates them there, so a second build without
+// cachePaths returns where the go command puts the parts of a program. It updates them there, so a second build without
 // changes links nothing.
-func inCache(p programiface.Program, race bool) (b Binaries, err error) {
+func cachePaths(p programiface.Program, race bool) (b Binaries, err error) {
 	here, err := os.Getwd()
 	if err != nil {
 		return b, err
@@ -64,11 +64,11 @@ func tagFlags() []string {
 	return nil
 }
 
-// Build compiles a program and its client for simulated machines. It says what it is building. Later builds do not
-// change the results, which last as long as this process. With race, [programiface.Program.Main] gets the race
-// detector.
+// Build compiles a program and its client for simulated machines, and writes progress messages. The returned binaries
+// last as long as this process, and later builds do not change them. With race, [programiface.Program.Main] gets the
+// race detector.
 func Build(p programiface.Program, race bool, progress io.Writer) (Binaries, error) {
-	b, err := inCache(p, race)
+	b, err := cachePaths(p, race)
 	if err != nil {
 		return b, err
 	}
@@ -128,7 +128,8 @@ func waitForLock(dir string) (io.Closer, error) {
 	}
 }
 
-// build calls compile while no other test builds the same output.
+// build calls compile under a lock on the output's directory, and then links the binary for this test. what names the
+// binary in messages.
 func (c compiler) build(what, output string, compile func() error) error {
 	dir := filepath.Dir(output)
 	if err := os.MkdirAll(dir, 0o777); err != nil {
@@ -155,24 +156,24 @@ func (c compiler) build(what, output string, compile func() error) error {
 	return os.Chtimes(dir, now, now)
 }
 
-// unusedFor is how long the cache keeps a program that no test builds.
-const unusedFor = 7 * 24 * time.Hour
+// maxUnusedAge is how long the cache keeps a program that no test builds.
+const maxUnusedAge = 7 * 24 * time.Hour
 
 // removeUnused removes old programs from the cache.
 func removeUnused(cache string) {
 	entries, _ := os.ReadDir(cache)
 	for _, entry := range entries {
-		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > unusedFor {
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > maxUnusedAge {
 			os.RemoveAll(filepath.Join(cache, entry.Name()))
 		}
 	}
 }
 
-// buildFlags make a program independent of its directory. They also undo flags in GOFLAGS that a simulation cannot
-// have.
+// buildFlags make a binary independent of its source directory. They also override -race and -cover in GOFLAGS, which
+// the simulation does not support.
 var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-w"}
 
-// server compiles a main package in a form that [programiface.Program.Main] describes.
+// server compiles a main package, which is given as a directory, an import path, or an import path with @version.
 func (c compiler) server(main, output string) error {
 	dir := "."
 	target := main
@@ -222,8 +223,8 @@ func (c compiler) require(dir, main string) error {
 	return err
 }
 
-// watchSources returns an error unless the target is a main package. It also looks at the source files that a person
-// may edit. The go command notices this, and runs the test again after they have changed.
+// watchSources returns an error unless the target is a main package. It also reads the source directories of local
+// modules, so that go test invalidates its cached result when they change.
 func (c compiler) watchSources(dir, target string, flags []string) error {
 	const format = `{{if not .DepOnly}}{{.Name}}{{"\n"}}{{end}}` +
 		`{{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}{{$.Dir}}{{end}}{{end}}`

@@ -21,13 +21,13 @@ type Config struct {
 	Date time.Time
 	// Timeout is the real time that a step may take. It also limits CPU time; see cpu.go.
 	Timeout time.Duration
-	// Contents means that messages in the trace have the beginning of their data.
+	// Contents makes messages in the trace include a preview of their data.
 	Contents bool
 	// Decode is [programiface.Program.Decode], or nil.
 	Decode func(*programiface.Wire) error
 	// Members is the initial membership of the cluster.
 	Members raftiface.Membership
-	// LogsCalls means that supervisors report each system call. See [Cluster.Calls].
+	// LogsCalls means that supervisors report each syscall. See [Cluster.Calls].
 	LogsCalls bool
 }
 
@@ -38,14 +38,14 @@ type Cluster struct {
 	machines []*Machine   // the servers, followed by the machine of the clients
 
 	// mu guards the fields below and all state of the machines. It is released during the callbacks of [Events].
-	mu       sync.Mutex
-	net      *labrpc.Network            // nil until the first process starts
-	limits   map[string]protocol.Impact // the limits that programs have reached, by their descriptions
-	calls    []Call                     // see [Cluster.Calls]
-	decoding *decoding
-	refusals map[refusal]time.Duration // the virtual time at which each last happened
-	missed   string                    // see [Cluster.MissedPowerLoss]
-	isClosed bool
+	mu              sync.Mutex
+	net             *labrpc.Network            // nil until the first process starts
+	limits          map[string]protocol.Impact // the limits that programs have reached, by their descriptions
+	calls           []Call                     // see [Cluster.Calls]
+	decoding        *decoding
+	refusals        map[refusal]time.Duration // the virtual time at which each last happened
+	missedPowerLoss string                    // see [Cluster.MissedPowerLoss]
+	isClosed        bool
 
 	clientDialedAt time.Duration   // see [Cluster.ClientDialedAt]
 	clientPorts    map[uint16]bool // the TCP ports of servers that the clients have dialed
@@ -84,7 +84,8 @@ func NewCluster(config Config) (*Cluster, error) {
 	return c, nil
 }
 
-// Close ends all processes, and removes their files. The bubble of an abandoned run may go on after it.
+// Close kills all processes, and removes their files. The goroutines of an abandoned run may still use the cluster
+// afterwards, but cannot start a process.
 func (c *Cluster) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -25,7 +25,8 @@ type Confined struct {
 	printed []byte // the buffer for Step.Printed
 }
 
-// PrepareConfined must be called outside of a bubble, before [StartConfined].
+// PrepareConfined starts the thread that forks child processes. It must be called outside of a synctest bubble, before
+// [StartConfined].
 func PrepareConfined() { process.OnPermanentThread(func() {}) }
 
 // StartConfined starts a program that is built for simulated machines. Its directory must also have the [Confiner].
@@ -45,11 +46,12 @@ func StartConfined(path string, seed uint64) (*Confined, error) {
 	return &Confined{process: p}, nil
 }
 
-// A Step is what a confined program has done until all its goroutines waited. The slices are valid until the next step.
+// A Step is the result of running a confined program until all its goroutines are blocked. The slices are valid until
+// the next step.
 type Step struct {
-	// Sent is what it has written to the socket.
+	// Sent is the data that the program has written to the control socket.
 	Sent []byte
-	// Printed is its output.
+	// Printed is the program's standard output and standard error.
 	Printed []byte
 	// Timer is the age of the process at which its next timer fires, or 0.
 	Timer time.Duration
@@ -66,7 +68,7 @@ const maxStepOutput = 256 << 20
 // is the virtual time since its start. After an exit, only [Confined.Kill] may be called.
 func (c *Confined) Step(age time.Duration, wall time.Time, data []byte, timeout time.Duration) (s Step) {
 	defer func() {
-		if recover() != nil { // A box checks its bounds, but trusts its sizes.
+		if recover() != nil { // A corrupt size in a box causes an out-of-range panic.
 			s = Step{Exit: &Exit{Err: errors.New("it has damaged the memory that it shares with raftcheck")}}
 		}
 	}()

@@ -268,7 +268,7 @@ func (e *endpoint) sendFIN() {
 	}
 }
 
-// reset closes this endpoint, and makes the other one fail.
+// reset closes the endpoint, and sends RST if the peer knows the connection.
 func (e *endpoint) reset() {
 	e.close()
 	if e.peer != nil {
@@ -306,7 +306,8 @@ func (in *instance) remoteEndpoints() (ends []*endpoint) {
 	return ends
 }
 
-// releaseConnections closes the connections of a process that has ended. Its kernel sends the rest of their data.
+// releaseConnections closes the connections of a process that has ended while its machine stays up. As on Linux, data
+// that the process has already written is still delivered.
 func (in *instance) releaseConnections() {
 	in.node.SetKernel(true)
 	in.killed = append(in.killed, in.node)
@@ -318,7 +319,8 @@ func (in *instance) releaseConnections() {
 	})
 }
 
-// forgetConnections ends the work of the kernel for the processes that have ended.
+// forgetConnections simulates a reboot: the kernel stops retransmitting and answering for the connections of earlier
+// processes.
 func (m *Machine) forgetConnections() {
 	for _, node := range m.killed {
 		node.SetKernel(false)

@@ -12,8 +12,8 @@ import (
 // Virtual time hardly advances while a program works, so one that never waits could keep a run going for hours. Two
 // limits prevent that. Both count CPU time, so that a crowded host does not reach them earlier than an idle one.
 const (
-	// A burst may use [Config.Timeout]. It ends when its machine is idle, but lasts at least minBurst of virtual
-	// time, so that tiny sleeps do not hide a loop.
+	// A burst is a period in which a machine is busy. It may use [Config.Timeout] of CPU time. It ends when the machine
+	// is idle, but lasts at least minBurst of virtual time, so that tiny sleeps do not hide a loop.
 	minBurst = time.Second
 	// timeoutsPerRun is the CPU time for all machines of a run, as a multiple of [Config.Timeout].
 	timeoutsPerRun = 20
@@ -29,7 +29,8 @@ type cpuUsage struct {
 	burstBegan time.Duration // in virtual time
 }
 
-// noteIdle records that all threads of the instance wait.
+// noteIdle is called when all threads of the instance are blocked. It starts a new burst if the current one is long
+// enough.
 func (in *instance) noteIdle() {
 	now := in.cluster.net.Now()
 	if now-in.cpu.burstBegan >= minBurst {
@@ -66,7 +67,7 @@ func (in *instance) checkCPU() *Exit {
 	return nil
 }
 
-// DescribeBusiest names the machine that has used the most CPU time, in a run that has lasted for a virtual time.
+// DescribeBusiest names the machine that has used the most CPU time. lasted is the virtual duration of the run.
 func (c *Cluster) DescribeBusiest(lasted time.Duration) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -19,7 +19,7 @@ type decoding struct {
 	decode  func(*programiface.Wire) error // or nil
 	servers int
 	names   map[string]int // the servers by their addresses and host names
-	// configurations are all that messages have shown. The first one has the members at the start.
+	// configurations holds the initial membership, followed by each configuration entry that a message has carried.
 	configurations []trace.Configuration
 }
 
@@ -29,12 +29,14 @@ func newDecoding(config Config) *decoding {
 		configurations: []trace.Configuration{{Members: config.Members}},
 	}
 	for i := range config.Servers {
-		d.names[Host(i)], d.names[fmt.Sprint("server", i)] = i, i
+		d.names[Host(i)] = i
+		d.names[fmt.Sprint("server", i)] = i
 	}
 	return d
 }
 
-// membersBefore returns the members before an entry. If several logs may have led to it, the later term counts.
+// membersBefore returns the membership that applies just before an entry. The sender's log is unknown, so of the
+// configurations that can precede the entry, it takes the one with the highest term and index.
 func (d *decoding) membersBefore(entry raftiface.EntryID) raftiface.Membership {
 	latest := d.configurations[0]
 	for _, c := range d.configurations {
@@ -47,7 +49,7 @@ func (d *decoding) membersBefore(entry raftiface.EntryID) raftiface.Membership {
 }
 
 // A decoder runs [programiface.Program.Decode] for one end of a connection. The function is a coroutine, which runs
-// only in [decoder.queuedWrite]. So a run is deterministic, and each message gets the time of the write that completes
+// only in [decoder.write]. So a run is deterministic, and each message gets the time of the write that completes
 // it.
 type decoder struct {
 	*decoding
@@ -64,7 +66,7 @@ type decoder struct {
 	hasReported bool                   // Decode has reported at least one message
 	reported    []*trace.Message       // in the current write
 	pending     []trace.Configuration  // for the next message
-	requests    map[int]*trace.Message // that this end has sent and that have no reply yet, by their calls
+	requests    map[int]*trace.Message // this end's unanswered requests, by call ID
 }
 
 // An input has the bytes of one direction that Decode has not read yet.
@@ -85,7 +87,8 @@ func (in *input) Read(p []byte) (int, error) {
 	return in.data.Read(p)
 }
 
-// connect returns the decoders of a new connection, or nil if it needs none.
+// connect returns the decoders for both ends of a new connection. They are nil unless the program has a Decode function
+// and the connection is between two different servers.
 func (d *decoding) connect(from, to, port int) (dialer, acceptor *decoder) {
 	if d.decode == nil || from == to || max(from, to) >= d.servers {
 		return nil, nil
@@ -107,7 +110,7 @@ func (d *decoding) newDecoder(wire programiface.Wire) *decoder {
 	return r
 }
 
-// run is the coroutine.
+// run is the body of the coroutine. It calls Decode, and records an error or a panic.
 func (d *decoder) run(yield func(waitsFor *input) bool) {
 	d.sent.yield = yield
 	d.received.yield = yield
@@ -135,8 +138,9 @@ func (d *decoder) receive(data []byte) {
 	}
 }
 
-// write returns the messages that end in the bytes that this end writes. If Decode fails, the last message is an
-// unread one. Then the rules know that they may miss messages. The decoder may be nil.
+// write feeds outgoing bytes to Decode, and returns the messages that they complete. If Decode fails, a final message
+// marks the rest of the connection as undecodable, so that the protocol invariants know that they may miss messages.
+// The decoder may be nil.
 func (d *decoder) write(data []byte) []*trace.Message {
 	if d == nil || d.hasEnded {
 		return nil
@@ -236,13 +240,13 @@ func (d *decoder) configure(entry raftiface.EntryID, change func(raftiface.Membe
 	}
 }
 
-// sendDecoded sends the messages that end in data. Each is a packet of its own, so that the trace and the HTML report
-// show it. The last one has the size, and calls arrive. sendDecoded reports whether there was a message.
+// sendDecoded sends the messages that data completes, and reports whether there were any. Each becomes a separate
+// packet, so that the trace and the HTML report show it. Only the last packet carries the size and calls arrive.
 func (e *endpoint) sendDecoded(data []byte, size int, arrive func()) bool {
 	messages := e.decoder.write(data)
 	for i, m := range messages {
 		m.Method = cmp.Or(m.Method, e.name)
-		m.Decoded.HidesSyncs = e.files.mayMiss
+		m.Decoded.HidesSyncs = e.files.mayMissChanges
 		m.Decoded.HasDiskError = e.exit.DiskFailed
 		if i < len(messages)-1 {
 			e.stream.Send(m, func() {})

@@ -38,12 +38,12 @@ func (in *instance) applyToDisk(r protocol.Record) {
 			in.exit.SyncFailed = true
 		}
 	case protocol.CallsC:
-		f.mayMiss = true
+		f.mayMissChanges = true
 		in.hasCalledC = true
 		in.cluster.limits["the program calls C code, which sees the real clock and real random numbers. "+
 			"So a seed may not repeat"] = protocol.Harmless
 	}
-	if f.missed != "" {
+	if f.missedChange != "" {
 		return
 	}
 
@@ -53,16 +53,16 @@ func (in *instance) applyToDisk(r protocol.Record) {
 	}
 	var unknown *fs.PathError
 	switch {
-	case f.mayMiss && errors.As(err, &unknown):
+	case f.mayMissChanges && errors.As(err, &unknown):
 		in.missChangeByC(strings.TrimPrefix(unknown.Path, f.dir+"/"))
 	default:
 		in.exit.Err = fmt.Errorf("the simulated disk of machine %d has missed a change: %w", in.number, err)
 	}
 }
 
-// A queuedWrite is queued before it reaches the simulated disk. An fsync takes time, and does not cover the writes that
-// other threads make meanwhile, although its record follows theirs. The queue lets the fsync take only the earlier
-// writes.
+// A queuedWrite is a write that has not reached the simulated disk yet. An fsync takes time, and does not cover the
+// writes that other threads make meanwhile, although its record follows theirs. The queue lets the fsync take only the
+// earlier writes.
 type queuedWrite struct {
 	number int64 // counts the writes of the instance, from 1
 	file   *disk.File

@@ -13,7 +13,7 @@
 // left on the simulated disk.
 //
 //	build.go        compiles servers and clients, and keeps the results
-//	binaries.go     keeps the results of a build whole, and the same during a run
+//	binaries.go     protects built binaries from damage and from concurrent builds
 //	cluster.go      the machines of a run
 //	machine.go      one machine, and how it starts a process
 //	faults.go       crashes, pauses, and disk and clock faults

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// An Exit describes a process that has ended by itself.
+// An Exit describes the end of a process that no injected crash has caused.
 type Exit struct {
-	// Status is the exit status, or 128 and the number of a signal.
+	// Status is the exit status, or 128 plus the number of the fatal signal.
 	Status int
 	// Crash has the report of a panic, a fatal error or a fatal signal, with the stacks. Otherwise it is "".
 	Crash string
@@ -17,19 +17,20 @@ type Exit struct {
 	Sanitizer string
 	// Overloaded is "" unless the run has reached a limit on CPU time. It then says which process has used that time.
 	Overloaded string
-	// Hung means that a step did not end in time. Crash then has the stacks.
+	// Hung means that a step did not end in time. Crash then holds the stacks, except for a native program.
 	Hung bool
-	// Endless means that it hung in a loop, or in a long computation. The first of the stacks has this code.
+	// Endless means that the process hung in an infinite loop or a long computation, whose goroutine comes first in
+	// Crash.
 	Endless bool
 	// Killed means that something outside of the test has killed the process, unless TooLarge is true.
 	Killed bool
-	// TooLarge means that it was killed because it took more than [MaxMemory].
+	// TooLarge means that the process was killed for exceeding [MaxMemory].
 	TooLarge bool
-	// DiskFailed means that a fault has made a call of this process fail.
+	// DiskFailed means that an injected disk fault has made a syscall of this process fail.
 	DiskFailed bool
 	// SyncFailed means that one of the failed syscalls was an fsync.
 	SyncFailed bool
-	// Err is an error of the simulation. The other fields are then empty.
+	// Err is an error of the simulation itself. If it is set, the other fields must be ignored.
 	Err error
 }
 
@@ -73,7 +74,7 @@ func (in *instance) reportExit(exit *Exit) {
 	}
 }
 
-// moveGoroutineFirst returns the stacks of goroutines in an order that begins with one of them.
+// moveGoroutineFirst rotates a goroutine dump so that it begins with the given goroutine.
 func moveGoroutineFirst(stacks string, goroutine int64) string {
 	if at := strings.Index(stacks, fmt.Sprintf("\ngoroutine %d [", goroutine)); at >= 0 {
 		return stacks[at+1:] + "\n" + stacks[:at]

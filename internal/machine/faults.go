@@ -27,15 +27,15 @@ func (m *Machine) LosePower() []disk.Loss {
 		in.destroy()
 	}
 	m.forgetConnections()
-	if missed := m.files.missed; missed != "" {
-		m.cluster.missed = missed
+	if missed := m.files.missedChange; missed != "" {
+		m.cluster.missedPowerLoss = missed
 		return nil
 	}
 	m.files.isStale = true
 	return m.files.disk.PowerLoss(m.rand)
 }
 
-// Wipe gives the machine a new disk, and reboots it. No process may run.
+// Wipe gives the machine an empty disk, and reboots it. The machine must not have a running process.
 func (m *Machine) Wipe() {
 	defer m.lock()()
 	m.forgetConnections()
@@ -44,7 +44,7 @@ func (m *Machine) Wipe() {
 	m.scratch.synced = nil
 }
 
-// SyncDisk syncs all files, as the command sync does. No process may run.
+// SyncDisk makes all files durable, as sync(1) does. The machine must not have a running process.
 func (m *Machine) SyncDisk() {
 	defer m.lock()()
 	m.files.disk.SyncAll()
@@ -56,8 +56,8 @@ func (m *Machine) Terminate() {
 	m.post(protocol.SignalArgs{Signal: int64(syscall.SIGTERM)}.Record())
 }
 
-// Pause stops the process for d, like SIGSTOP. Its clocks go on. When it continues, it finds its timers and its
-// packets at once.
+// Pause stops the process for d, like SIGSTOP. Its clocks keep running, so when it resumes, it handles all expired
+// timers and queued packets at once.
 func (m *Machine) Pause(d time.Duration) {
 	defer m.lock()()
 	if in := m.instance; in != nil {
@@ -65,14 +65,15 @@ func (m *Machine) Pause(d time.Duration) {
 	}
 }
 
-// SetSyncTime makes each sync take up to d. 0 means the usual time.
+// SetSyncTime makes most fsyncs take a random time of up to d. A value below [defaultSyncTime], such as 0, heals the
+// fault.
 func (m *Machine) SetSyncTime(d time.Duration) {
 	defer m.lock()()
 	m.syncTime = max(d, defaultSyncTime)
 	m.postDiskState()
 }
 
-// SetFull says whether the disk is full. Then calls that need space fail with ENOSPC.
+// SetFull injects or heals a full disk, on which syscalls that need space fail with ENOSPC.
 func (m *Machine) SetFull(isFull bool) {
 	defer m.lock()()
 	m.isFull = isFull
@@ -84,13 +85,14 @@ func (m *Machine) postDiskState() {
 	m.post(protocol.SetDiskArgs{SyncTime: m.syncTime, IsFull: m.isFull}.Record())
 }
 
-// FailDisk makes the k-th write or sync of the process from now fail with EIO. 0 means none.
+// FailDisk makes the process's k-th write or fsync from now fail with EIO. k = 0 cancels the fault.
 func (m *Machine) FailDisk(k int) {
 	defer m.lock()()
 	m.post(protocol.FailDiskArgs{Countdown: int64(k)}.Record())
 }
 
-// DiskErrors reports whether a fault has made a call of the running process fail, and whether one was a sync.
+// DiskErrors reports whether a disk fault has made a syscall of the running process fail, and whether an fsync was
+// among those syscalls.
 func (m *Machine) DiskErrors() (failed, inSync bool) {
 	defer m.lock()()
 	if in := m.instance; in != nil {
@@ -118,5 +120,5 @@ func (m *Machine) SetClock(jump time.Duration, percent int) {
 func (c *Cluster) MissedPowerLoss() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.missed
+	return c.missedPowerLoss
 }

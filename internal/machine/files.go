@@ -17,12 +17,12 @@ import (
 // files holds the real directory of a machine, and the simulated disk that mirrors it. Processes use the directory. The
 // disk knows which changes are durable, and replaces the content of the directory after a power loss.
 type files struct {
-	dir         string
-	disk        *disk.Disk
-	isInstalled bool   // Command.Files have been put on the disk
-	isStale     bool   // the directory must be rebuilt from the disk before the next start
-	mayMiss     bool   // a process has called C code, which can change files without a record
-	missed      string // describes the first such change, after which the disk no longer mirrors the directory
+	dir            string
+	disk           *disk.Disk
+	isInstalled    bool   // Command.Files have been put on the disk
+	isStale        bool   // the directory must be rebuilt from the disk before the next start
+	mayMissChanges bool   // a process has called C code, which can change files without a record
+	missedChange   string // describes the first such change, after which the disk no longer mirrors the directory
 }
 
 // restoreMetadata gives a real file the mode and the time of its simulated file. It skips symbolic links, and files
@@ -81,7 +81,7 @@ func (f *files) mount() error {
 		}
 		f.isStale = false
 	}
-	if f.missed != "" { // Only the directory has the current metadata.
+	if f.missedChange != "" { // Only the directory has the current metadata.
 		return nil
 	}
 	for name, file := range f.disk.All() {

@@ -19,12 +19,14 @@ type flow struct {
 	window      int64 // the latest offset that the endpoint has announced; see [protocol.Window]
 	isTruncated bool  // a reset has discarded data, so no later data arrive
 
-	// windows goes to the peer like the stream. Its packets do not wait for data, and never cause a reset.
+	// windows carries window updates to the peer. It is a separate stream, so that updates do not queue behind data and
+	// never cause a reset. It is nil within one machine.
 	windows *labrpc.Stream
 }
 
-// sendData sends the bytes of a step. If they need several segments, they become two packets of random sizes. So a
-// fault can leave any prefix of them. Decoded messages travel with the first packet, because they may end in it.
+// sendData sends the bytes of consecutive writes. Data that exceeds one segment is split into two packets at a random
+// point, so a fault can leave the peer with any prefix. Decoded messages travel with the first packet, because they may
+// end in it.
 func (e *endpoint) sendData(data []byte) {
 	if e.sent == e.peer.received {
 		e.waitsSince = e.cluster.net.Now()

@@ -103,8 +103,8 @@ func (in *instance) print(data []byte) {
 	}
 }
 
-// finishWrites applies the pending changes of files, so that the simulated disk agrees with the directory. The process
-// then has run to the end of its step, and all its packets of this step are lost.
+// finishWrites applies the pending file records before a kill. The process has already made these changes in the real
+// directory, so the simulated disk must get them too. The pending packets are dropped.
 func (in *instance) finishWrites() {
 	for _, r := range in.pending {
 		if in.exit.Err == nil { // The records after an error may name a file that the disk lacks.

@@ -9,14 +9,15 @@ import (
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
 
-// Linux gives up after these times, unless the program has set TCP_USER_TIMEOUT.
+// These are Linux's default timeouts for a handshake (tcp_syn_retries) and for unacknowledged data (tcp_retries2).
+// TCP_USER_TIMEOUT overrides both.
 const (
 	dialTimeout = 127 * time.Second
 	sendTimeout = 924 * time.Second
 )
 
-// retryInterval is the time between the probes of an endpoint whose data wait. They stand for the retransmissions and
-// the window probes of Linux, which find out that the peer has forgotten the connection.
+// retryInterval is the time between the probes of an endpoint with undelivered data. The probes stand in for Linux's
+// retransmissions and zero-window probes, which discover that the peer has forgotten the connection.
 const retryInterval = 5 * time.Second
 
 // These kinds of packets find out whether the other endpoint exists. No process sees them.
@@ -43,7 +44,8 @@ func (e *endpoint) notePeerAlive() {
 	e.armTimer()
 }
 
-// deadline returns when the endpoint gives up, or when keep-alive has its next turn.
+// deadline returns when the connection times out or, if isKeepAlive, when the next keep-alive probe is due. It returns
+// [never] if neither applies.
 func (e *endpoint) deadline() (at time.Duration, isKeepAlive bool) {
 	switch o := e.options; {
 	case e.peer == nil:
@@ -56,7 +58,8 @@ func (e *endpoint) deadline() (at time.Duration, isKeepAlive bool) {
 	return never, false
 }
 
-// nextRetry returns when the endpoint sends a probe because its data wait.
+// nextRetry returns when the next probe for undelivered data is due, or [never] if all data has arrived within the
+// peer's window.
 func (e *endpoint) nextRetry() time.Duration {
 	if e.peer == nil || e.sent <= min(e.peer.received, e.peer.window) {
 		return never

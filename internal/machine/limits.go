@@ -12,15 +12,17 @@ import (
 // collects the limits that programs reach, so that a failure which one of them may have caused is not blamed on the
 // program.
 
-// Limits returns a sentence about each limit of the simulation that a program has reached.
+// Limits returns a sentence about each limit that a program has reached, including the harmless ones. It omits
+// [protocol.Probed] limits, which most runtimes reach.
 func (c *Cluster) Limits() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Sorted(maps.Keys(c.limits))
 }
 
-// SuspectLimits returns the limits that can have made a correct program fail. Before it has worked, they include what a
-// runtime has probed, such as IPv6, unless it has fallen back and used the network since.
+// SuspectLimits returns only the limits that may have made a correct program fail. hasWorked says that the cluster has
+// got past its startup. If it has not, the result also includes [protocol.Probed] limits such as IPv6, unless their
+// machine has fallen back and used the network since.
 func (c *Cluster) SuspectLimits(hasWorked bool) (sentences []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -31,14 +33,15 @@ func (c *Cluster) SuspectLimits(hasWorked bool) (sentences []string) {
 	}
 	if !hasWorked {
 		for _, m := range c.machines {
-			sentences = append(sentences, m.probes...)
+			sentences = append(sentences, m.probedLimits...)
 		}
 	}
 	slices.Sort(sentences)
 	return slices.Compact(sentences)
 }
 
-// DismissOptionalLimits says that the program works without the optional features that it has tried so far.
+// DismissOptionalLimits marks the [protocol.Optional] limits reached so far as harmless. Call it once the program has
+// shown that it works without those features.
 func (c *Cluster) DismissOptionalLimits() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,7 +60,7 @@ func (in *instance) recordLimit(limit protocol.LimitArgs) {
 
 	sentence := in.describeLimit(string(limit.Text))
 	if limit.Impact == protocol.Probed {
-		in.probes = append(in.probes, sentence)
+		in.probedLimits = append(in.probedLimits, sentence)
 		return
 	}
 	if _, isKnown := in.cluster.limits[sentence]; !isKnown {
@@ -65,7 +68,8 @@ func (in *instance) recordLimit(limit protocol.LimitArgs) {
 	}
 }
 
-// describeLimit also names the function, if a stack from a supervisor follows the sentence.
+// describeLimit prepares the sentence about a limit for the user. It replaces a trailing stack trace from a supervisor
+// by function names, and marks a limit that the client has reached.
 func (in *instance) describeLimit(sentence string) string {
 	if text, frames, _ := strings.Cut(sentence, "\n\t"); frames != "" {
 		sentence = strings.Join(append([]string{text}, placesOf("\t"+frames)...), ". It was in ")

@@ -33,7 +33,7 @@ type Machine struct {
 	cpuTime           time.Duration // used by all instances so far
 	busiest           string        // the command line of a native program's busiest process
 	hasAcceptedClient bool          // see [Machine.HasAcceptedClient]
-	probes            []string      // the [protocol.Probed] limits since a process last listened or dialed
+	probedLimits      []string      // the [protocol.Probed] limits since a process last listened or dialed
 }
 
 // newMachine returns a machine whose directory is in base.
@@ -57,7 +57,7 @@ func newMachine(c *Cluster, number int, base string) *Machine {
 // isClient reports whether the machine runs the clients rather than a server.
 func (m *Machine) isClient() bool { return m.number == m.cluster.config.Servers }
 
-// defaultSyncTime is the longest time of most syncs. It is that of an SSD.
+// defaultSyncTime is the maximum duration of most fsyncs without a fault. It is typical of an SSD.
 const defaultSyncTime = 2 * time.Millisecond
 
 // A Command describes a process.
@@ -72,16 +72,18 @@ type Command struct {
 	Files map[string]string
 	// Dir is the current directory. "" means the machine's own.
 	Dir string
-	// Environ has further variables, which only os.Getenv finds. They do not change the order of goroutines.
-	Environ []string
-	// IsNative means that Path is any executable, which runs under a supervisor.
+	// OffHeapEnv holds more variables for a program from [Build], which only os.Getenv and os.LookupEnv find. Unlike
+	// Env, they stay outside of the heap, so values that differ between hosts do not affect the run.
+	OffHeapEnv []string
+	// IsNative means that Path is an ordinary executable, such as a Program.Command, which runs under a supervisor.
+	// Otherwise it is a Go program that was built with the simulation's runtime.
 	IsNative bool
 	// HasControl gives a native program a socket for [Machine.Send], as the descriptor [supervisor.Control].
 	HasControl bool
 }
 
-// Events receive what a process does. They are called at the instant of a step, and may use the machine. All are
-// required.
+// Events are the callbacks through which a process's actions are observed. They run during a step without the cluster's
+// lock, so they may call the machine's methods. None may be nil.
 type Events struct {
 	// Printed gets each line of the output.
 	Printed func(line string)
@@ -191,7 +193,8 @@ func (m *Machine) Send(data []byte) {
 	m.post(protocol.SocketRecord(protocol.Data, protocol.ControlSocket, data))
 }
 
-// Stacks returns the stacks of all goroutines, or "" if no process runs. It needs an instant of its own.
+// Stacks returns the stacks of all goroutines or threads, or "" if no process runs. It runs an extra step at once, so
+// it must be called at a virtual instant at which no other step runs, and never from a callback of [Events].
 func (m *Machine) Stacks() string {
 	defer m.lock()()
 	in := m.instance

@@ -16,7 +16,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/machine/supervisor"
 )
 
-// A native program was not built for the simulation. The process of its machine is a supervisor: this binary once more.
+// A native program is an ordinary executable that was not built for the simulation: a Program.Command, or a
+// Program.Main with the race detector. Its machine starts the current binary again as a supervisor, which then runs the
+// program.
 
 // errForbidden says what to do on a system that forbids namespaces.
 var errForbidden = errors.New("this system does not let raftcheck make user namespaces. " +
@@ -55,7 +57,7 @@ func startSupervisor(command Command, seed uint64, root string) (*osProcess, err
 	return p, err
 }
 
-// A Call is a system call of a native program.
+// A Call is a syscall of a native program.
 type Call struct {
 	protocol.Call
 	Machine int
@@ -69,7 +71,7 @@ func (c Call) String() string {
 		c.Step.Seconds())
 }
 
-// Calls returns the system calls of all native programs in their order, if [Config.LogsCalls] is set.
+// Calls returns the syscalls of all native programs in their order, if [Config.LogsCalls] is set.
 func (c *Cluster) Calls() []Call {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -116,7 +118,8 @@ func (in *instance) applySupervisorRecord(r protocol.Record) {
 	}
 }
 
-// exitOfSupervised returns the exit of a native program for that of its supervisor.
+// exitOfSupervised returns how a native program has ended, given the exit of its supervisor process. If the supervisor
+// itself has failed, it also sets in.exit.Err.
 func (in *instance) exitOfSupervised(own Exit) *Exit {
 	output := strings.TrimSpace(string(in.process.output) + own.Crash)
 	switch {

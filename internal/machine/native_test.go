@@ -30,7 +30,7 @@ func compileNative(t *testing.T, source string) string {
 	return path
 }
 
-// onNativeBench is like onBench for an executable. It returns all system calls.
+// onNativeBench is like onBench for an executable. It returns all syscalls.
 func onNativeBench(t *testing.T, path string, seed uint64, test func(b *bench)) []Call {
 	date := time.Date(2031, 5, 17, 0, 0, 0, 0, time.UTC)
 	cluster, err := NewCluster(Config{Servers: 2, Seed: seed, Date: date, Timeout: time.Minute, LogsCalls: true})

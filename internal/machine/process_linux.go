@@ -117,7 +117,8 @@ func (p *osProcess) collectExit(hung bool) *Exit {
 	return exit
 }
 
-// hostSignals can only come from outside of the test, because a simulated signal of these kinds makes a process exit.
+// hostSignals can only have killed a process if they came from the host. For a simulated signal of these kinds, the
+// process calls exit instead.
 var hostSignals = []unix.Signal{unix.SIGKILL, unix.SIGTERM, unix.SIGINT, unix.SIGHUP}
 
 // These lines are in a report of Go's runtime.
@@ -147,7 +148,8 @@ func (p *osProcess) enforceMemoryLimit() {
 	}
 }
 
-// trimOutput frees all but the end of the real standard error. It returns where this end begins.
+// trimOutput frees all but the last [maxOutput] bytes of the real standard error, and returns the offset of those
+// bytes.
 func (p *osProcess) trimOutput() int64 {
 	info, err := p.stderr.Stat()
 	if err != nil || info.Size() <= maxOutput {
@@ -173,7 +175,7 @@ func (p *osProcess) pollDone(timeout time.Duration) bool {
 	}
 }
 
-// reap reaps the process.
+// reap waits for the process to exit, and returns its status.
 func (p *osProcess) reap() unix.WaitStatus {
 	var status unix.WaitStatus
 	for {

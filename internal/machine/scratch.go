@@ -24,8 +24,8 @@ func (s *scratch) restart(now time.Duration) {
 	s.synced = map[string]bool{}
 }
 
-// LostScratch returns a sentence for each server that has restarted, until a virtual time, without a file that it had
-// synced outside of its disk.
+// LostScratch returns a sentence for each server that had synced a file in a directory such as /tmp, and lost it in a
+// restart no later than the virtual time until. A failure after that may not be the program's fault.
 func (c *Cluster) LostScratch(until time.Duration) (sentences []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -40,7 +40,7 @@ func startProcess(command Command, env []string, root string) (_ *osProcess, err
 	if err := p.openPipes(&child); err != nil {
 		return nil, err
 	}
-	if err := p.mapSharedMemory(child.shared, command.Environ); err != nil {
+	if err := p.mapSharedMemory(child.shared, command.OffHeapEnv); err != nil {
 		return nil, err
 	}
 
@@ -135,7 +135,8 @@ func newPipe() (readEnd, writeEnd int, err error) {
 	return fds[0], fds[1], nil
 }
 
-// inNamespaces returns the attributes of a supervisor. It ends by itself when its pipe from the test is closed.
+// inNamespaces returns the attributes that start a supervisor in new namespaces. A supervisor needs no Pdeathsig,
+// because it exits when its pipe from the test is closed.
 func inNamespaces() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{
 		Setpgid:     true,
@@ -147,8 +148,9 @@ func inNamespaces() *syscall.SysProcAttr {
 	}
 }
 
-// setInheritedCloseOnExec keeps the descriptors that this process has inherited from its children. Go does that only
-// for those that it opens itself, and a confined process may write to any descriptor.
+// setInheritedCloseOnExec sets FD_CLOEXEC on the descriptors that this process has inherited, so that its children do
+// not get them. Go only does that for descriptors that it opens itself, and a confined process may write to any
+// descriptor.
 var setInheritedCloseOnExec = sync.OnceValue(func() error {
 	open, err := os.ReadDir("/proc/self/fd")
 	for _, entry := range open {

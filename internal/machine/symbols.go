@@ -16,9 +16,10 @@ import (
 // frameLine matches a frame from a supervisor: the path of an executable or a library, and an address in it.
 var frameLine = regexp.MustCompile(`(?m)^\t(/.*)\+0x([0-9a-f]+)$`)
 
-// symbols has the functions of each file, in the order of their addresses.
+// symbols caches the results of [functionsOf] by path.
 var symbols sync.Map
 
+// functionsOf returns the function symbols of an ELF file, sorted by address. It returns nil for an unreadable file.
 func functionsOf(file string) []elf.Symbol {
 	if known, ok := symbols.Load(file); ok {
 		return known.([]elf.Symbol)
@@ -89,13 +90,14 @@ func symbolize(text string) string {
 	})
 }
 
-// These libraries and functions only pass on a call.
+// Frames in these libraries and functions only wrap a syscall, so reports skip them.
 var (
 	runtimeLibrary  = regexp.MustCompile(`^(libc|libstdc\+\+|libgcc_s|libpthread|ld-linux-x86-64)\.so`)
 	runtimeFunction = regexp.MustCompile(`^<?&?(std|core|alloc)::|^(syscall|os|io|bufio|runtime|internal/.*)\.|^__`)
 )
 
-// placesOf names the innermost function of the program among some frames, and its caller. It may return nothing.
+// placesOf names the program's innermost function in a stack trace and its caller, as in "save, from main". The result
+// has that one element, or none if all frames belong to the runtime.
 func placesOf(frames string) []string {
 	var names []string
 	for _, frame := range frameLine.FindAllStringSubmatch(frames, -1) {

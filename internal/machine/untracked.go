@@ -33,22 +33,23 @@ func (in *instance) adopt(file *disk.File, by caller) error {
 	return nil // The file has no name, so no other process can read it.
 }
 
-// findUntrackedChanges is called after the end of the process. The disk takes the changes of mapped memory. It cannot
-// take those of C code, because it does not know which of them were synced.
+// findUntrackedChanges is called after the process has ended. It copies the changes of mapped memory to the simulated
+// disk. Changes by C code cannot be copied, because it is unknown which of them were synced, so they disable power
+// losses.
 func (in *instance) findUntrackedChanges() {
 	f := in.files
 	for _, number := range slices.Sorted(maps.Keys(in.mapped)) {
-		if f.missed == "" {
+		if f.missedChange == "" {
 			if err := in.adopt(in.openFiles[number], in.mapped[number]); err != nil {
-				f.missed = "raftcheck cannot read a mapped file: " + err.Error()
+				f.missedChange = "raftcheck cannot read a mapped file: " + err.Error()
 			}
 		}
 	}
-	if f.missed != "" || !in.hasCalledC {
+	if f.missedChange != "" || !in.hasCalledC {
 		return
 	}
 	if name, err := f.disk.Compare(f.dir); err != nil {
-		f.missed = "the program calls C code, and raftcheck cannot read its files: " + err.Error()
+		f.missedChange = "the program calls C code, and raftcheck cannot read its files: " + err.Error()
 	} else if name != "" {
 		in.missChangeByC(name)
 	}
@@ -58,6 +59,6 @@ func (in *instance) findUntrackedChanges() {
 // a correct program fail.
 func (in *instance) missChangeByC(name string) {
 	const advice = "Build the program and name it in Program.Command, or run the test with CGO_ENABLED=0"
-	in.files.missed = "C code has changed the file " + name + ", and raftcheck does not see its syncs. " + advice
+	in.files.missedChange = "C code has changed the file " + name + ", and raftcheck does not see its syncs. " + advice
 	in.cluster.limits["C code has changed files, so they have the times of the real clock. "+advice] = protocol.Harmful
 }

@@ -38,9 +38,9 @@ type syscallState struct {
 	syncStart devices.SyncStart
 }
 
-// hasDeadline reports whether the deadline is fixed. Blocking fixes it, so handlers also use this method to do
-// something only on their first call.
-func (c *syscallState) hasDeadline() bool { return c.deadline != 0 }
+// isFirstAttempt reports whether the handler has not blocked in this syscall yet. Blocking fixes the deadline, which is
+// what this method tests, so a handler must ask before it calls [thread.ensureDeadline].
+func (c *syscallState) isFirstAttempt() bool { return c.deadline == 0 }
 
 // noTimeout is the timeout of a syscall that may block forever. Any negative timeout has that meaning.
 const noTimeout = -1
@@ -48,7 +48,7 @@ const noTimeout = -1
 // ensureDeadline sets the syscall's deadline to timeout nanoseconds from now. Only the first call has an effect, so a
 // handler that runs again does not extend its timeout.
 func (t *thread) ensureDeadline(timeout int64) {
-	if t.call.hasDeadline() {
+	if t.call.deadline != 0 {
 		return
 	}
 

@@ -19,7 +19,7 @@ import (
 )
 
 // The kernel makes each change to a directory. If it succeeds below [Root], the supervisor reports it, and the test
-// repeats it on the simulated disk, which decides what survives a power failure.
+// applies it to the simulated disk, which decides what survives a power failure.
 
 // A dirChange describes a syscall that adds, removes or moves a directory entry.
 type dirChange struct {

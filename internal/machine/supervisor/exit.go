@@ -21,7 +21,7 @@ const (
 
 func signalStatus(signal unix.Signal) int { return statusSignalBase + int(signal) }
 
-// An exitReport tells the test how the instance has ended.
+// An exitReport tells the test how the instance, which is the program from this start on, has ended.
 type exitReport struct {
 	status int
 	cause  protocol.ExitCause // the zero value means that the program has exited or crashed by itself
@@ -36,21 +36,22 @@ func (s *supervisor) exit(r exitReport) {
 }
 
 // exitOnHostSignal ends the instance after a signal that neither the test nor the program has sent, for example one
-// from the OOM killer. The program is not to blame.
+// from the OOM killer. The program is not to blame. It does not return.
 func (s *supervisor) exitOnHostSignal(signal unix.Signal) {
 	s.exit(exitReport{status: signalStatus(signal), cause: protocol.ByHost})
 }
 
-// exitUnsupported ends a program that raftcheck cannot run.
+// exitUnsupported ends a program that raftcheck cannot run. It does not return.
 func (s *supervisor) exitUnsupported(reason string) {
 	devices.ReportLimit(protocol.Harmful, reason)
 	s.exit(exitReport{status: signalStatus(unix.SIGKILL)})
 }
 
-// exitWithMain ends the instance with the status of its main process, which has exited.
+// exitWithMain ends the instance with the status of its main process, which has exited. It does not return.
 func (s *supervisor) exitWithMain() {
 	report := s.tasks.mainExitReport()
 	if hasDaemonized := report.status == 0 && len(s.tasks.processes) > 0; hasDaemonized {
+		// A limit with the impact Probed only explains a cluster that never starts to work.
 		devices.ReportLimit(protocol.Probed, "the command has exited while its other processes ran, so raftcheck "+
 			"ended them. A server must stay in the foreground")
 	}
@@ -85,7 +86,7 @@ func (p *process) reap() {
 
 	s.tasks.processes = without(s.tasks.processes, p)
 	if p == s.tasks.main {
-		s.exitWithMain()
+		s.exitWithMain() // does not return
 	}
 	if p.crash != nil {
 		s.tasks.lastCrashed = p
@@ -103,13 +104,13 @@ func (p *process) reap() {
 
 // sysExitGroup handles exit_group(status).
 func sysExitGroup(t *thread) result {
-	t.resume(unix.PTRACE_CONT)
+	t.resume(unix.PTRACE_CONT) // waits for the thread's death, and reaps the process
 	return executed
 }
 
 // sysExit handles exit(status), which ends one thread.
 func sysExit(t *thread) result {
-	if len(t.threads) == 1 {
+	if len(t.process.threads) == 1 {
 		return sysExitGroup(t)
 	}
 
@@ -123,13 +124,14 @@ func sysExit(t *thread) result {
 		return blocked
 	}
 
+	// Only this thread dies, so resume, which would wait to reap the whole process, cannot be used.
 	t.ptraceResume(unix.PTRACE_CONT, noSignal)
 	t.waitForStop()
 	t.wakeJoiner() // The kernel has cleared the futex word, but does not know the waiters.
 
-	if len(t.threads) == 1 {
-		if leader := t.threads[0]; leader.inSyscall && leader.sysno() == unix.SYS_EXIT {
-			leader.unblock()
+	if len(t.process.threads) == 1 {
+		if leader := t.process.threads[0]; leader.inSyscall && leader.sysno() == unix.SYS_EXIT {
+			leader.unblock() // Its handler runs again, and now ends the process.
 		}
 	}
 	return executed

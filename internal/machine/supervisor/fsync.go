@@ -17,7 +17,7 @@ import (
 
 // blockForDisk makes the syscall take the random duration of an fsync. It returns [blocked] until then, and 0 after.
 func (t *thread) blockForDisk() result {
-	if !t.call.hasDeadline() {
+	if t.call.isFirstAttempt() {
 		duration := devices.SyncDuration()
 		t.ensureDeadline(int64(duration))
 	}
@@ -26,7 +26,7 @@ func (t *thread) blockForDisk() result {
 
 // doSync syncs a file, or the whole disk if file is nil.
 func (t *thread) doSync(file *devices.File) result {
-	if !t.call.hasDeadline() {
+	if t.call.isFirstAttempt() {
 		t.call.syncStart = file.BeginSync()
 	}
 	if r := t.blockForDisk(); r == blocked {

@@ -89,7 +89,7 @@ func copyIn[T any](t *thread, addr uint64) (v T) {
 	return v
 }
 
-// copyInSlice is like [copyIn] for an array of n values.
+// copyInSlice is like [copyIn] for an array of n values. It returns at most [maxArrayLen] of them.
 func copyInSlice[T any](t *thread, addr, n uint64) []T {
 	values := make([]T, min(n, maxArrayLen))
 	data := sliceBytes(values)

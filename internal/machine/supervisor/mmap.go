@@ -12,7 +12,7 @@ import (
 )
 
 // The kernel manages the program's memory. But a store to a shared mapping changes a file without a syscall, so package
-// devices has to know which parts of the disk's files are mapped, and whether they are writable.
+// devices has to know which parts of the disk's files are mapped, and whether they were ever writable.
 
 // allMemory returns a range that covers the process's whole address space.
 func (p *process) allMemory() devices.Range {
@@ -24,8 +24,8 @@ func (t *thread) rangeArg() devices.Range {
 	return devices.Range{Space: t.addressSpace, Address: uintptr(t.arg(0)), Length: uintptr(t.arg(1))}
 }
 
-// sysMmap handles mmap(addr, length, prot, flags, fd, offset). It only sees shared mappings, and those with
-// MAP_DENYWRITE, which glibc's dynamic loader sets for libraries.
+// sysMmap handles mmap(addr, length, prot, flags, fd, offset). The seccomp filter only stops the tracee for shared
+// mappings, and for those with MAP_DENYWRITE, which glibc's dynamic loader sets for libraries.
 func sysMmap(t *thread) result {
 	prot, flags := t.arg(2), t.arg(3)
 	switch {
@@ -39,7 +39,7 @@ func sysMmap(t *thread) result {
 	return passThrough
 }
 
-// mapSharedFile handles an mmap with MAP_SHARED.
+// mapSharedFile handles an mmap with MAP_SHARED. Only files on the simulated disk are tracked.
 func (t *thread) mapSharedFile(d *description) result {
 	if d == nil || d.file == nil {
 		return passThrough
@@ -57,7 +57,8 @@ func (t *thread) mapSharedFile(d *description) result {
 	return executed
 }
 
-// mapLibrary handles an mmap of code, which needs a patch if it belongs to libstdc++.
+// mapLibrary handles an mmap of code. In libstdc++, it patches std::random_device, which would otherwise get real
+// random numbers from RDRAND or RDSEED.
 func (t *thread) mapLibrary(d *description) result {
 	if d == nil || !strings.Contains(d.path(), "libstdc++") {
 		return passThrough
@@ -81,7 +82,8 @@ func sysMunmap(t *thread) result {
 	return executed
 }
 
-// sysMprotect handles mprotect(addr, length, prot). It only sees calls with PROT_WRITE.
+// sysMprotect handles mprotect(addr, length, prot). The seccomp filter only stops the tracee if prot has PROT_WRITE.
+// Removing that permission does not matter, because the mapping may still have dirty pages.
 func sysMprotect(t *thread) result {
 	memory := t.rangeArg()
 	if !memory.HasFile() {
@@ -113,7 +115,7 @@ func sysMsync(t *thread) result {
 		return passThrough
 	}
 
-	if !t.call.hasDeadline() {
+	if t.call.isFirstAttempt() {
 		t.call.syncStart = memory.BeginSync()
 	}
 	if r := t.blockForDisk(); r == blocked {

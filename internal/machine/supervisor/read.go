@@ -37,12 +37,13 @@ func sysRecvfrom(t *thread) result {
 func sysRecvmsg(t *thread) result {
 	r := t.doRead(t.messageRequest(t.arg(2)), t.updateMsghdr)
 	if r == passThrough {
-		return t.executeWithRights(t.receiveFD)
+		return t.executeWithSCMRights(t.receiveFD)
 	}
 	return r
 }
 
-// sysRecvmmsg handles recvmmsg(fd, msgvec, n, flags, timeout).
+// sysRecvmmsg handles recvmmsg(fd, msgvec, n, flags, timeout). From a simulated socket, it receives only the first
+// message, and ignores n and the timeout.
 func sysRecvmmsg(t *thread) result {
 	first := t.doRead(t.messageRequest(t.arg(3)), t.updateMsghdr)
 	return t.finishBatch(first)
@@ -64,7 +65,7 @@ func (t *thread) updateMsghdr(r devices.Received) {
 // doRead handles all reads. onReceive, unless it is nil, is called after a successful read from a simulated socket.
 func (t *thread) doRead(req ioRequest, onReceive func(devices.Received)) result {
 	switch {
-	case req.description == nil:
+	case req.description == nil: // The kernel returns EBADF.
 		return passThrough
 	case req.socket != nil:
 		return t.readSocket(req, onReceive)
@@ -73,9 +74,10 @@ func (t *thread) doRead(req ioRequest, onReceive func(devices.Received)) result 
 		return t.scatter(req, data)
 	case !req.mayBlock:
 		return passThrough // This includes the simulated disk, whose real files always have the current data.
-	case !req.hasSimulatedReadiness() && !req.isBlocking():
+	case !req.hasSimulatedReadiness() && !req.isBlocking(): // a real pipe, socket or eventfd with O_NONBLOCK
 		return passThrough
 	case req.waitsForAll() && !req.hasMetadata && req.isHostStream():
+		// The supervisor reads the Unix socket itself, and so could not pass on an address or control messages.
 		return t.readAllFromHost(req)
 	case req.size() > 0 && !t.isReady(req.description, unix.POLLIN):
 		return t.blockForIO(req, unix.POLLIN)
@@ -103,6 +105,7 @@ func (d *description) isHostStream() bool {
 }
 
 // readAllFromHost implements MSG_WAITALL for a Unix socket, where the kernel would block after the available bytes.
+// After blocking, the handler runs again from the start, and continues at t.call.transferred.
 func (t *thread) readAllFromHost(req ioRequest) result {
 	for t.call.transferred < req.size() {
 		data := t.sup.tempBuffer(req.size() - t.call.transferred)
@@ -132,7 +135,7 @@ func (t *thread) readSocket(req ioRequest, onReceive func(devices.Received)) res
 	socket := req.socket
 	for {
 		// The program's buffer may be huge, so only allocate for the available data.
-		data := t.sup.tempBuffer(min(req.size()-t.call.transferred, max(1, socket.Unread())))
+		data := t.sup.tempBuffer(min(req.size()-t.call.transferred, socket.Unread()))
 		received, errno := socket.Read(data, uintptr(req.msgFlags))
 		if errno == unix.EAGAIN {
 			return t.readEmptySocket(req)

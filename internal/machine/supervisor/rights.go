@@ -12,8 +12,8 @@ import (
 // A process can pass descriptors through a Unix socket with SCM_RIGHTS. The kernel passes the real files, and the
 // supervisor makes the simulated socket or disk file follow them.
 
-// executeWithRights leaves a sendmsg or recvmsg to the kernel, and calls onFD for each descriptor that was passed.
-func (t *thread) executeWithRights(onFD func(fd int32)) result {
+// executeWithSCMRights leaves a sendmsg or recvmsg to the kernel, and calls onFD for each descriptor that was passed.
+func (t *thread) executeWithSCMRights(onFD func(fd int32)) result {
 	if copyIn[msghdr](t, t.arg(1)).controllen == 0 {
 		return passThrough
 	}

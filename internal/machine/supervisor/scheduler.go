@@ -181,7 +181,7 @@ func (t *thread) run() {
 func (t *thread) handleSyscall() (completed bool) {
 	number := t.sysno() // Skipping the syscall overwrites this register.
 
-	if isFirstAttempt := t.call.start == 0; isFirstAttempt {
+	if isNew := t.call.start == 0; isNew {
 		t.call.start = t.now()
 		t.maybeStall()
 		if t.isBlocked {

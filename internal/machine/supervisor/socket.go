@@ -126,7 +126,7 @@ func sysConnect(t *thread) result {
 		return passThrough
 	}
 
-	if !t.call.hasDeadline() {
+	if t.call.isFirstAttempt() {
 		errno := d.socket.Connect(t.sockaddrArg())
 		if errno != unix.EINPROGRESS || !d.isBlocking() {
 			return fromErrno(errno)

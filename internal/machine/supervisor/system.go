@@ -17,7 +17,7 @@ func sysSysinfo(t *thread) result {
 	return 0
 }
 
-// sysGetrusage handles getrusage(who, usage).
+// sysGetrusage handles getrusage(who, usage). It reports zeros, because the real usage differs between runs.
 func sysGetrusage(t *thread) result {
 	copyOut(t, t.arg(1), unix.Rusage{})
 	return 0

@@ -63,7 +63,7 @@ func (t *thread) readTimeout(addr uint64) int64 {
 // isInvalidTimeout reports whether Linux would refuse the struct timespec at addr with EINVAL. Without this check, a
 // negative time would mean [noTimeout]. A syscall that has blocked is not checked again.
 func (t *thread) isInvalidTimeout(addr uint64) bool {
-	if t.call.hasDeadline() {
+	if !t.call.isFirstAttempt() {
 		return false
 	}
 	ts := copyIn[unix.Timespec](t, addr)
@@ -156,7 +156,7 @@ const maxBackoffShift = 10
 // sysSchedYield handles sched_yield() as a short sleep. The sleep doubles with each consecutive call, so a thread that
 // yields in a loop lets virtual time pass at little real cost.
 func sysSchedYield(t *thread) result {
-	if !t.call.hasDeadline() {
+	if t.call.isFirstAttempt() {
 		t.spins++
 		t.ensureDeadline(syscallDuration << min(t.spins, maxBackoffShift))
 	}

@@ -68,7 +68,7 @@ func sysSendto(t *thread) result {
 func sysSendmsg(t *thread) result {
 	r := t.doWrite(t.messageRequest(t.arg(2)))
 	if r == passThrough {
-		return t.executeWithRights(t.sendFD)
+		return t.executeWithSCMRights(t.sendFD)
 	}
 	return r
 }

@@ -90,7 +90,7 @@ func (p *Process) command() machine.Command {
 	} else {
 		// Unlike Env, these variables are visible only to os.Getenv, so the host's environment cannot change the order
 		// of goroutines.
-		command.Environ = program.ClientEnv
+		command.OffHeapEnv = program.ClientEnv
 	}
 	return command
 }
