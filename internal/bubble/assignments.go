@@ -36,7 +36,7 @@ func ReceiveAssignments(f func(Assignment)) (stop func()) {
 // the runtime of raftcheck exact.
 func (a Assignment) Report() {
 	if f := assignments.Load(); f != nil && isExact && !hasAbandoned.Load() {
-		defer func() { _ = recover() }() // Aside panics instead of waiting for a mutex.
+		defer func() { _ = recover() }() // Isolated panics instead of waiting for a mutex.
 		a.Site = hooks.Stack()
 		hooks.Isolated(func() { (*f)(a) })
 	}
