@@ -15,7 +15,7 @@ const MaxModelSteps = 2_000_000
 
 // ModelResult is the result of [CheckModel].
 type ModelResult struct {
-	// Verdict is Ok, Illegal, Undecided or Empty.
+	// Verdict is Ok, Illegal, Undecided, Empty or Malformed.
 	Verdict Verdict
 	// Prefix explains the verdict Illegal. It has the completed operations of one partition in the order of their
 	// returns, and ends with the earliest result that was found to have no linearization.
@@ -42,12 +42,22 @@ type ModelPanic struct {
 //
 // If the model has a Partition function, the result is that of the first illegal partition, or else of the first
 // undecided one.
+//
+// The verdict is Malformed if a completed operation returns before its call, or if Partition returns fewer operations
+// than it was given.
 func CheckModel(m porcupine.Model, history []porcupine.Operation) ModelResult {
 	history = slices.Clone(history)
 	normalizeTimes(history)
+	if slices.ContainsFunc(history, func(op porcupine.Operation) bool { return op.Return < op.Call }) {
+		return ModelResult{Verdict: Malformed}
+	}
+
 	parts := [][]porcupine.Operation{history}
 	if m.Partition != nil {
 		parts = m.Partition(history)
+		if len(slices.Concat(parts...)) < len(history) {
+			return ModelResult{Verdict: Malformed}
+		}
 	}
 
 	result := ModelResult{Verdict: Ok}

@@ -72,3 +72,21 @@ func TestCheckModelReportsAPanic(t *testing.T) {
 	require.Equal(t, 7, r.Panic.UnknownInput)
 	require.Contains(t, r.Panic.Stack, t.Name())
 }
+
+func TestCheckModelRejectsPartitionThatLosesOperations(t *testing.T) {
+	illegal := []porcupine.Operation{{Input: 1, Output: 1, Return: 1}, {Input: 1, Output: 1, Call: 2, Return: 3}}
+	for kept := range len(illegal) {
+		m := counterModel()
+		m.Partition = func(h []porcupine.Operation) [][]porcupine.Operation { return [][]porcupine.Operation{h[:kept]} }
+		require.Equal(t, Malformed, CheckModel(m, illegal).Verdict, "%d operations kept", kept)
+	}
+}
+
+func TestCheckModelRejectsReturnBeforeCall(t *testing.T) {
+	history := []porcupine.Operation{{Input: 1, Output: 1, Call: 5}}
+	require.Equal(t, Malformed, CheckModel(counterModel(), history).Verdict)
+
+	history[0].Return = 5
+	history = append(history, porcupine.Operation{Input: 1, Call: 6})
+	require.Equal(t, Ok, CheckModel(counterModel(), history).Verdict, "an unknown outcome needs no Return")
+}

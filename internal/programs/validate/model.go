@@ -110,6 +110,9 @@ func checkPartition(model porcupine.Model, part []porcupine.Operation, h checker
 		return new(newViolation(rules.Linearizability, describeContradiction(model, result.Prefix, part, h)))
 	case result.Verdict == checker.Undecided:
 		return &violation{Failure: undecidedFailure(part)}
+	case result.Verdict == checker.Malformed: // No recorded operation returns before its call.
+		what := "Model.Partition has changed the times of an operation. Return the operations as they are"
+		return &violation{Failure: rules.Failure{Property: rules.ContractProgram, What: []string{what}}}
 	default: // An empty partition is fine, because requireModelOperation has seen a result in some partition.
 		return nil
 	}
