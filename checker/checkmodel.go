@@ -2,6 +2,7 @@ package checker
 
 import (
 	"cmp"
+	"context"
 	"reflect"
 	"runtime/debug"
 	"slices"
@@ -201,7 +202,13 @@ func (g *modelGuard) step(state, input, output any) (ok bool, next any) {
 		return false, state
 	}
 
-	g.call(func() { ok, next = g.model.Step(state, input, output) })
+	g.call(func() {
+		if g.model.Step != nil {
+			ok, next = g.model.Step(state, input, output)
+		} else {
+			ok, next = g.model.StepContext(context.Background(), state, input, output)
+		}
+	})
 	if g.panicked != nil && output == nil {
 		g.panicked.UnknownInput = input
 	}

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -89,4 +90,16 @@ func TestCheckModelRejectsReturnBeforeCall(t *testing.T) {
 	history[0].Return = 5
 	history = append(history, porcupine.Operation{Input: 1, Call: 6})
 	require.Equal(t, Ok, CheckModel(counterModel(), history).Verdict, "an unknown outcome needs no Return")
+}
+
+func TestCheckModelWithStepContext(t *testing.T) {
+	counter := counterModel()
+	m := porcupine.Model{
+		Init: counter.Init,
+		StepContext: func(_ context.Context, state, input, output any) (bool, any) {
+			return counter.Step(state, input, output)
+		},
+	}
+	require.Equal(t, Ok, CheckModel(m, []porcupine.Operation{{Input: 1, Output: 1}}).Verdict)
+	require.Equal(t, Illegal, CheckModel(m, []porcupine.Operation{{Input: 1, Output: 2}}).Verdict)
 }
