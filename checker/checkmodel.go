@@ -28,7 +28,7 @@ type ModelResult struct {
 // A ModelPanic is a panic in the Init, Step, Equal or Hash function of a model. Porcupine calls them on a goroutine of
 // its own, where the caller of [CheckModel] could not recover.
 type ModelPanic struct {
-	Value any    // the argument of panic
+	Value any    // the argument of panic, or a description if the model called runtime.Goexit
 	Stack string // the stack trace
 	// UnknownInput is the input of Step if it was called with a nil output, a common cause, or else nil.
 	UnknownInput any
@@ -131,9 +131,10 @@ func historyUntil(history []porcupine.Operation, until int64) (prefix []porcupin
 
 // searchModel runs Porcupine once. The result has no Prefix.
 func searchModel(m porcupine.Model, history []porcupine.Operation) ModelResult {
-	guard := &modelGuard{model: m}
+	guard := &modelGuard{model: m, done: make(chan bool, 1)}
 	wrapped, history := pruner{classOf: classifyEqualInputs()}.wrap(guard.guardedModel(), history)
-	isLinearizable := porcupine.CheckOperations(wrapped, history)
+	go func() { guard.done <- porcupine.CheckOperations(wrapped, history) }()
+	isLinearizable := <-guard.done
 
 	switch {
 	case guard.panicked != nil:
@@ -167,6 +168,8 @@ type modelGuard struct {
 	model    porcupine.Model
 	calls    int
 	panicked *ModelPanic // the first panic, or nil
+	// done receives Porcupine's answer, or false if the model has ended the goroutine that would have given it.
+	done chan bool
 }
 
 func (g *modelGuard) guardedModel() porcupine.Model {
@@ -182,14 +185,19 @@ func (g *modelGuard) call(f func()) {
 	if g.panicked != nil {
 		return
 	}
+	returned := false
 	defer func() {
 		if value := recover(); value != nil {
 			g.panicked = &ModelPanic{Value: value, Stack: string(debug.Stack())}
+		} else if !returned {
+			g.panicked = &ModelPanic{Value: "a call of runtime.Goexit, such as t.Fatal", Stack: string(debug.Stack())}
+			g.done <- false
 		}
 	}()
 
 	g.calls++
 	f()
+	returned = true
 }
 
 func (g *modelGuard) init() (state any) {

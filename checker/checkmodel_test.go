@@ -3,6 +3,7 @@ package checker
 import (
 	"context"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -102,4 +103,17 @@ func TestCheckModelWithStepContext(t *testing.T) {
 	}
 	require.Equal(t, Ok, CheckModel(m, []porcupine.Operation{{Input: 1, Output: 1}}).Verdict)
 	require.Equal(t, Illegal, CheckModel(m, []porcupine.Operation{{Input: 1, Output: 2}}).Verdict)
+}
+
+func TestModelThatEndsItsGoroutine(t *testing.T) {
+	m := porcupine.Model{
+		Init: func() any { return 0 },
+		Step: func(state, _, _ any) (bool, any) {
+			runtime.Goexit() // as t.Fatal does
+			return true, state
+		},
+	}
+	result := CheckModel(m, []porcupine.Operation{{Input: 1, Output: 1, Call: 1, Return: 2}})
+	require.Equal(t, Undecided, result.Verdict)
+	require.Contains(t, result.Panic.Value, "Goexit")
 }
