@@ -94,6 +94,7 @@ func selectsTest(pattern, test string) bool {
 	return true
 }
 
+// wasChecked reports whether a run reached its scenario's target state or found a failure.
 func wasChecked(run results.Run) bool { return run.IsEvidence() || run.Failure != nil }
 
 func uncheckedLine(pattern string) results.Line {

@@ -31,7 +31,8 @@ func (c *Cluster) probeRefusals() {
 
 	c.CountGuarantee(Refusals)
 	for _, i := range c.Others() {
-		mayVote := slices.ContainsFunc(c.possibleMembers(), func(m raftiface.Membership) bool { return m.Votes(i) })
+		votesIn := func(m raftiface.Membership) bool { return m.Votes(i) }
+		mayVote := slices.ContainsFunc(c.possibleConfigurations(), votesIn)
 		if features.LeaderTransfer && (i == leader || !mayVote) {
 			accepted := c.Transfer(leader, i)
 			c.checkFeature(!accepted, "replica %d agrees to transfer leadership to replica %d, "+
@@ -288,7 +289,7 @@ func (c *Cluster) chooseMinority(leader, suspect int) (absent []int) {
 // leadWithout cuts off a minority for a time. It returns false if the leader had to stay, but did not.
 func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
 	features := c.config.Implementation.Features
-	possible := c.possibleMembers()
+	possible := c.possibleConfigurations()
 	// A change may remove the leader, and without pre-votes, a replica that is not a member may depose it.
 	isSettled := len(possible) == 1 && possible[0].Votes(leader) &&
 		(features.PreVote || len(possible[0].Voters) == c.Size())

@@ -186,9 +186,9 @@ func (c *Cluster) keepReading() (stop func()) {
 // probeTimeout is how long a probe waits for anything.
 func (c *Cluster) probeTimeout() time.Duration { return sim.SettleTimeout + c.Timeout() }
 
-// possibleMembers returns every configuration that some replica may still be using, which is all of them since the last
-// time that every member was up to date.
-func (c *Cluster) possibleMembers() []raftiface.Membership {
+// possibleConfigurations returns every configuration that some replica may still be using, which is all of them since
+// the last time that every member was up to date.
+func (c *Cluster) possibleConfigurations() []raftiface.Membership {
 	return rules.Ask(c.Observer(), func(r *rules.Checker) []raftiface.Membership { return r.MembersFrom(c.upToDate) })
 }
 
@@ -196,7 +196,7 @@ func (c *Cluster) possibleMembers() []raftiface.Membership {
 // enough: the replica with the newest log may refuse its vote, and not be a voter. So only those replicas count
 // that vote in all these configurations.
 func (c *Cluster) canSpare(absent []int) bool {
-	configurations := c.possibleMembers()
+	configurations := c.possibleConfigurations()
 	isAvailableVoter := func(i int) bool {
 		for _, m := range configurations {
 			if !slices.Contains(m.Voters, i) {
@@ -308,7 +308,7 @@ func (c *Cluster) awaitIdleWork() string {
 	if p := c.lastProposal.Load(); p != nil && c.Connected(p.Replica) {
 		isBehind := func(i int) bool {
 			isLeftOut := func(m raftiface.Membership) bool { return !m.Has(i) }
-			return c.Applied(i) < p.Index && !slices.ContainsFunc(c.possibleMembers(), isLeftOut)
+			return c.Applied(i) < p.Index && !slices.ContainsFunc(c.possibleConfigurations(), isLeftOut)
 		}
 		isOver := func() bool { return !slices.ContainsFunc(c.AllConnected(), isBehind) || c.mayBeLost(*p) }
 		ended := c.Eventually(timeout, isOver)

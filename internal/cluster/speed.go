@@ -7,21 +7,23 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 )
 
-// These parts of a probe measure time. See also guarantees.go.
+// A probe checks a guarantee after faults have been healed (see guarantees.go). The probes in this file measure
+// latency, and report a slow cluster as a performance warning.
 
-// probeSpeed checks [sim.Speed].
+// probeSpeed checks that writes are as fast as before, even if each of them needs the suspect, a replica that may not
+// have recovered from a fault. It partitions other voters away until only a bare quorum is left.
 func (c *Cluster) probeSpeed(suspect int) {
 	prober := c.pool.Prober()
 	isPartitioned := false
-	remove := func(absent []int) bool {
-		isPartitioned = c.canSpare(absent) && len(c.possibleMembers()) == 1
+	partitionAway := func(absent []int) bool {
+		isPartitioned = c.canSpare(absent) && len(c.possibleConfigurations()) == 1
 		if isPartitioned {
 			c.Separate(absent)
 		}
 		return isPartitioned
 	}
 
-	c.ProbeSpeed(suspect, c.Members().Voters, remove, func(leader int) (time.Duration, bool) {
+	c.ProbeSpeed(suspect, c.Members().Voters, partitionAway, func(leader int) (time.Duration, bool) {
 		begin := c.Now()
 		_, ok := prober.DoAt(leader, prober.Make(checker.Put, "speed"))
 		took := c.Now() - begin
@@ -29,22 +31,26 @@ func (c *Cluster) probeSpeed(suspect int) {
 		return took, ok
 	})
 	if isPartitioned {
-		c.recoverAll(commitOnly)
+		c.recoverAll(commitOnly) // Heal, and wait until all members have applied a new command.
 	}
 }
 
-// probeHandover shuts down the leader. A handover may fail by chance, so only the third slow one in a row causes a
-// warning.
+// probeHandover shuts down the leader, and checks that a successor is elected without waiting for an election timeout.
+// A handover may fail by chance, so only the third slow one in a row causes a warning.
 func (c *Cluster) probeHandover() {
 	const tries = 3
-	limit := max(min(c.FirstWait(), c.Scaled(300*time.Millisecond))/2, c.Heartbeat()*3/2)
+	const minElectionTimeout = 300 * time.Millisecond // of the range that Scaled assumes
+
+	// Allow half an election timeout, by the lower of two estimates. The measurement starts at the old leader's last
+	// heartbeat, so the limit must also exceed the heartbeat interval.
+	limit := max(min(c.FirstWait(), c.Scaled(minElectionTimeout))/2, c.Heartbeat()*3/2)
 	var took []time.Duration
 	for len(took) < tries {
-		leader, term := c.newestLeader(c.Others())
-		if leader < 0 || len(c.possibleMembers()) > 1 || !c.canSpare([]int{leader}) {
+		leader, term := c.newestLeader(c.Others()) // among all replicas
+		if leader < 0 || len(c.possibleConfigurations()) > 1 || !c.canSpare([]int{leader}) {
 			return
 		}
-		c.Step()
+		c.Step() // Move to an instant in which no replica is active.
 		c.Shutdown(leader)
 		c.CheckLeaderAfter(term)
 		d := c.LeaderlessTime()

@@ -117,7 +117,7 @@ func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
 	for seed := p.first; seed < p.end; {
 		began := time.Now() // of the current run
 		last := false       // the worker has said that no further answer follows
-		w := workerProcess{ids: []string{s.id}, job: s.job(seed, p.end-seed), oneProcessor: oneProcessor}
+		w := workerSpec{ids: []string{s.id}, job: s.job(seed, p.end-seed), oneProcessor: oneProcessor}
 		exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 			if last || seed == p.end || !s.isRun(a, seed) {
 				return fmt.Errorf("it answered for %s of %s, seed %d, instead of %s, seed %d",
@@ -174,7 +174,7 @@ func (s *task) answerForExit(ctx context.Context, seed uint64, exit exit, wall t
 
 // traceExit reruns a run that ended its process, and adds its events to the result if the process ends again.
 func (s *task) traceExit(ctx context.Context, seed uint64, result *rules.Result) {
-	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
+	w := workerSpec{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
 	w.job.StreamEvents = true
 	log := new(trace.Log)
 	var last trace.Event

@@ -26,16 +26,19 @@ const (
 	silenceCheckInterval = 100 * time.Millisecond
 )
 
-// A workerProcess says what a process runs.
-type workerProcess struct {
-	ids          []string // of tasks
+// A workerSpec describes a worker process that is to be started.
+type workerSpec struct {
+	ids          []string // the IDs of the tasks that the process runs, in order
 	job          worker.Job
 	oneProcessor bool // otherwise it has as many as [Workers.Command] gives it
 }
 
 // runWorker runs a worker process and calls got for each answer. It kills the process if ctx ends, if got returns an
 // error, or if the process is silent for too long.
-func (s *task) runWorker(ctx context.Context, p workerProcess, got func(worker.Answer) error) (exit, error) {
+//
+// A crash or a timeout is reported in the exit. The error is for a process that could not be started, an answer that
+// could not be decoded, or an error of got.
+func (s *task) runWorker(ctx context.Context, p workerSpec, got func(worker.Answer) error) (exit, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	output := &process.Tail{Size: maxOutputBytes}
@@ -88,6 +91,7 @@ func startWithJob(command *exec.Cmd, job worker.Job) (*os.File, error) {
 	defer w.Close() // The child has its own copy.
 
 	worker.Assign(command, job, w)
+	// Linux sends the signal of KillOnParentDeath as soon as the thread that started the child exits.
 	process.OnPermanentThread(func() { err = command.Start() })
 	if err != nil {
 		r.Close()
@@ -110,7 +114,7 @@ func (s *task) observing(got func(worker.Answer) error) func(worker.Answer) erro
 }
 
 // commandFor returns the command of a worker process, without its job.
-func (s *task) commandFor(ctx context.Context, p workerProcess, output io.Writer) (*exec.Cmd, error) {
+func (s *task) commandFor(ctx context.Context, p workerSpec, output io.Writer) (*exec.Cmd, error) {
 	command, err := s.workers.Command(ctx, p.ids)
 	if err != nil {
 		return nil, err
@@ -120,6 +124,7 @@ func (s *task) commandFor(ctx context.Context, p workerProcess, output io.Writer
 	if p.oneProcessor {
 		command.Env = append(command.Env, "GOMAXPROCS=1")
 	}
+	// Replays and event streams rerun a seed whose output was already shown.
 	if s.workers.Output != nil && !p.job.IsReplay && !p.job.StreamEvents {
 		output = io.MultiWriter(output, s.workers.Output)
 	}

@@ -61,7 +61,7 @@ var errNoDetails = errors.New("the worker did not send the details of its run")
 // rerun runs the tasks failed.ids in a new process, with the seeds from failed.first up to the failed one. The worker
 // answers again for that seed once it has explained the failure, and rerun returns the last answer.
 func (s *task) rerun(ctx context.Context, failed run, shrinks bool) (found worker.Answer, err error) {
-	w := workerProcess{ids: failed.ids, job: worker.Job{
+	w := workerSpec{ids: failed.ids, job: worker.Job{
 		Scenario: s.Name(), First: failed.first, Seeds: failed.Seed - failed.first + 1,
 		Options: s.options, IsReplay: true,
 	}}
@@ -88,7 +88,7 @@ func (s *task) rerun(ctx context.Context, failed run, shrinks bool) (found worke
 // withoutRules runs a seed in a new process with all protocol invariants off. It returns nil if that process does not
 // answer.
 func (s *task) withoutRules(ctx context.Context, seed uint64) (second *results.Run) {
-	w := workerProcess{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
+	w := workerSpec{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
 	w.job.Options = s.options.Ignoring(rules.Rules()...)
 	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, seed) {

@@ -17,7 +17,8 @@ type Exit struct {
 	Sanitizer string
 	// Overloaded is "" unless the run has reached a limit on CPU time. It then says which process has used that time.
 	Overloaded string
-	// Hung means that a step did not end in time. Crash then holds the stacks, except for a native program.
+	// Hung means that the process kept running for too long without blocking. Crash then holds the stacks, unless the
+	// program has a supervisor.
 	Hung bool
 	// Endless means that the process hung in an infinite loop or a long computation, whose goroutine comes first in
 	// Crash.
@@ -39,8 +40,9 @@ func (e Exit) IsForced() bool {
 	return e.Err != nil || e.Hung || e.Killed || e.TooLarge || e.Overloaded != "" || e.Sanitizer != ""
 }
 
-// resolveExit returns why the instance must end after a step, or nil if it goes on. exit describes the real process,
-// and is nil if that is still alive.
+// resolveExit returns why the instance must end after a step, or nil if there is no exit to report. exit describes the
+// real process, and is nil if that is still alive. in.exit holds what was noticed while the process ran: disk errors,
+// simulation errors and an infinite loop.
 func (in *instance) resolveExit(exit *Exit) *Exit {
 	if exit != nil && in.process.isSupervisor {
 		exit = in.exitOfSupervised(*exit)
@@ -53,7 +55,7 @@ func (in *instance) resolveExit(exit *Exit) *Exit {
 		return exit
 	case in.stderr.reports.IsComplete():
 		return &Exit{Sanitizer: in.stderr.reports.Report()}
-	case in.hasEnded:
+	case in.hasEnded: // The test has killed the process during the step.
 		return nil
 	}
 	return in.checkCPU()
@@ -61,13 +63,14 @@ func (in *instance) resolveExit(exit *Exit) *Exit {
 
 // reportExit flushes the output and calls Events.Exited. After a simulation error, exit is ignored and may be nil.
 func (in *instance) reportExit(exit *Exit) {
-	in.print(append([]byte("\n"), in.process.output...))
+	in.print(append([]byte("\n"), in.process.output...)) // The newline completes an unfinished line.
 
 	if in.exit.Err == nil {
 		exit.DiskFailed = in.exit.DiskFailed
 		exit.SyncFailed = in.exit.SyncFailed
 		in.exit = *exit
 	}
+	// print releases the lock, so the test may have killed the process meanwhile.
 	if !in.hasEnded {
 		final := in.exit
 		in.runUnlocked(func() { in.events.Exited(final) })

@@ -36,7 +36,7 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 // A deliveryLog has what a replica has received and delivered since its last start.
 type deliveryLog struct {
 	replica   int
-	arrivals  []trace.Event // of InstallSnapshot
+	arrivals  []trace.Event // the InstallSnapshot requests that have reached the replica
 	delivered []trace.Event // commands, configurations and snapshots
 }
 

@@ -139,7 +139,7 @@ type varKey struct {
 // An instanceVars has the variables of one instance of a replica.
 type instanceVars struct {
 	histories map[varKey]*varHistory
-	count     int           // of assignments
+	count     int           // the number of assignments
 	bootedAt  time.Duration // when the instance started
 	crash     trace.Event   // with the number of saves; empty while the instance runs
 	earlier   *instanceVars // of the instance before this one, or nil

@@ -31,7 +31,7 @@ func (g *generator) outage() Moment {
 	return g.randomDurationIn(g.pace.outages[g.rand.IntN(len(g.pace.outages))])
 }
 
-// downtime chooses how long a replica is down.
+// downtime chooses how long a replica is down. Unlike an outage, it is the same for every pace.
 func (g *generator) downtime() Moment { return g.randomDuration(5*time.Millisecond, 3*time.Second) }
 
 func (g *generator) replica() int { return g.rand.IntN(g.Replicas) }
@@ -104,9 +104,9 @@ func (g *generator) split(at Moment) Moment {
 	order := g.rand.Perm(g.Replicas)
 	n := 1 + g.rand.IntN(g.Replicas-1)
 	groups := [][]int{order[:n], order[n:]}
-	n = g.Replicas / 2
+	bridge := g.Replicas / 2 // the position in order of the replica that may be in both groups
 	if g.Replicas > 2 && g.oneIn(2) {
-		groups = [][]int{order[:n+1], order[n:]}
+		groups = [][]int{order[:bridge+1], order[bridge:]}
 	}
 
 	g.add(at, Action{Do: Partition, Groups: groups})
@@ -119,12 +119,14 @@ func (g *generator) isolate(at Moment) Moment {
 	return g.heal(at + g.outage())
 }
 
-// swizzle holds links of several replicas, one after another, and releases them in another order.
+// swizzle holds back the messages on the outbound links of several replicas, one link after another, and releases the
+// links in a random order.
 func (g *generator) swizzle(at Moment) (end Moment) {
 	release := at + g.outage()
 	held := 0
 	for _, from := range g.rand.Perm(g.Replicas)[:1+g.rand.IntN(g.Replicas)] {
 		for _, to := range g.rand.Perm(g.Replicas) {
+			// Skip a third of the links, but never the first, so that the fault has an effect.
 			if from == to || held > 0 && g.oneIn(3) {
 				continue
 			}
@@ -154,6 +156,7 @@ func (g *generator) crashSome(at Moment) Moment { return g.stopAndRestart(at, Cr
 // restarted first, so that the crash interrupts their recovery.
 func (g *generator) setCrashPoints(at Moment, maxCount int, kinds ...Kind) Moment {
 	victims := g.victims()
+	// Leader is resolved anew for each action, so after the crash it would no longer name the same replica.
 	duringRecovery := victims[0] != Leader && g.oneIn(4)
 	for _, victim := range victims {
 		if duringRecovery {

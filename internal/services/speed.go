@@ -63,8 +63,9 @@ func (c *Services) timeRead(client *clients.Client) {
 // maxProbeClients limits the clients that probes create during a run, because they count toward maxClients.
 const maxProbeClients = 4
 
-// probeSpeed checks [sim.Speed]. The operations that began during the faults must end first, and a new client must get
-// its first answer. A client may try other servers before the leader, so only its last call counts for a write.
+// probeSpeed checks that writes are as fast as before, even if each of them needs the suspect. The operations that
+// began during the faults must end first, and a new client must get its first answer. A client may try other servers
+// before the leader, so only its last call counts for a write.
 func (c *Services) probeSpeed(prober *clients.Client, suspect int) {
 	for id := range c.ports {
 		if cl := c.ports[id].Load(); cl != nil && cl.operation.Load() != "" && !cl.isCutOff.Load() {

@@ -24,6 +24,8 @@ func (s *Sim) NewDeadline(timeout time.Duration) *Deadline {
 func (d *Deadline) Left() time.Duration {
 	now := d.sim.Now()
 	if now >= d.end {
+		// drained is when the last slow message has been delivered and saved, or 0 without congestion. It stays the
+		// same once the links are fast, so a second expiry does not move the end again.
 		if drained := d.sim.relieveCongestion(d.begin); drained > d.begin {
 			d.end = max(d.end, drained+d.timeout)
 		}

@@ -24,6 +24,15 @@ const (
 	seccompDataArgs = 16
 )
 
+// Positions of the syscall arguments that the filter checks, counting from 0.
+const (
+	mmapFlagsArg        = 3
+	futexOpArg          = 1
+	fcntlCmdArg         = 1
+	tgkillTgidArg       = 0
+	timerCreateClockArg = 0
+)
+
 // A rule allows a syscall if all of its conditions hold.
 type rule []condition
 
@@ -73,15 +82,19 @@ func allowedSyscalls(key execKey) []rule {
 	const heapFlags = unix.MAP_PRIVATE | unix.MAP_ANONYMOUS | unix.MAP_FIXED | unix.MAP_NORESERVE
 	return append(rules,
 		// Only the heap and the memory shared with the test. RLIMIT_DATA would not count other kinds of mapping.
-		allow(unix.SYS_MMAP, argIs(3, 0).ignoring(heapFlags)),
-		allow(unix.SYS_MMAP, argIs(3, unix.MAP_SHARED|unix.MAP_NORESERVE)),
+		allow(unix.SYS_MMAP, argIs(mmapFlagsArg, 0).ignoring(heapFlags)),
+		allow(unix.SYS_MMAP, argIs(mmapFlagsArg, unix.MAP_SHARED|unix.MAP_NORESERVE)),
 
 		// Shared futexes, file locks and arbitrary signals could reach other processes.
-		allow(unix.SYS_FUTEX, argIs(1, FUTEX_PRIVATE_FLAG).ignoring(FUTEX_WAIT|FUTEX_WAKE)),
-		allow(unix.SYS_FCNTL, argIs(1, unix.F_GETFD)),
-		allow(unix.SYS_TGKILL, argIs(0, uint32(syscall.Getpid()))),
+		allow(unix.SYS_FUTEX, argIs(futexOpArg, FUTEX_PRIVATE_FLAG).ignoring(FUTEX_WAIT|FUTEX_WAKE)),
+		allow(unix.SYS_FCNTL, argIs(fcntlCmdArg, unix.F_GETFD)),
+		allow(unix.SYS_TGKILL, argIs(tgkillTgidArg, uint32(syscall.Getpid()))),
 
-		allow(unix.SYS_TIMER_CREATE, argIs(0, unix.CLOCK_THREAD_CPUTIME_ID)),
+		// The modified runtime detects busy loops with a CPU-time timer.
+		allow(unix.SYS_TIMER_CREATE, argIs(timerCreateClockArg, unix.CLOCK_THREAD_CPUTIME_ID)),
+
+		// execve ignores these two arguments. They carry a secret, so that this command can exec but the program
+		// cannot.
 		allow(unix.SYS_EXECVE, argIs(3, key.arg3), argIs(4, key.arg4)),
 	)
 }

@@ -72,7 +72,7 @@ func (t *thread) setArgs(args ...uint64) {
 
 // resume runs the thread to its next syscall entry with PTRACE_CONT, or to the exit of its current syscall with
 // PTRACE_SYSCALL. It handles all other stops on the way. It returns early if the thread dies, is blocked, or uses up
-// the step by reading the time stamp counter.
+// the step's virtual time with RDTSC instructions, each of which advances the clock.
 func (t *thread) resume(request uintptr) {
 	s := t.sup
 	t.watch = watchState{}
@@ -109,7 +109,8 @@ func (t *thread) resume(request uintptr) {
 func (t *thread) handleStop(status unix.WaitStatus, request uintptr) (deliver unix.Signal, done bool) {
 	switch event := ptraceEvent(status); event {
 	case unix.PTRACE_EVENT_SECCOMP:
-		if t.watch.isRestarting { // The handler has already run for this syscall.
+		if t.watch.isRestarting {
+			// The watchdog's SIGSTOP made the kernel restart this syscall, whose handler has already run.
 			t.watch.isRestarting = false
 			return noSignal, false
 		}
@@ -121,7 +122,7 @@ func (t *thread) handleStop(status unix.WaitStatus, request uintptr) (deliver un
 		return noSignal, false
 	case unix.PTRACE_EVENT_CLONE, unix.PTRACE_EVENT_FORK, unix.PTRACE_EVENT_VFORK:
 		t.attachChild(event)
-		return noSignal, t.isBlocked
+		return noSignal, t.isBlocked // The parent of a vfork waits for its child.
 	}
 
 	signal := status.StopSignal()
@@ -199,6 +200,7 @@ func (t *thread) handleDeath(status unix.WaitStatus) {
 		t.hasExited = true
 		t.status = status
 	}
+	// A SIGKILL that the program did not send comes from the host, for example from the OOM killer.
 	if t.hasExited && status.Signal() == unix.SIGKILL && !t.expectsKill {
 		t.sup.exitOnHostSignal(unix.SIGKILL)
 	}
@@ -223,7 +225,7 @@ func (t *thread) execute() result {
 	if t.isDead {
 		return fromErrno(unix.ESRCH)
 	}
-	t.sup.sched.recheck = true
+	t.sup.sched.recheck = true // The syscall may have made a blocked thread ready.
 	return result(t.regs.Rax)
 }
 
@@ -268,6 +270,7 @@ func (t *thread) runToSyscallTrap() {
 		if t.isDead || signal == syscallTrap {
 			return
 		}
+		// SIGSTOP comes from the watchdog, so the program must not get it.
 		if ptraceEvent(status) == 0 && signal != unix.SIGSTOP {
 			t.image.deferredSignals = append(t.image.deferredSignals, signal)
 		}

@@ -29,6 +29,8 @@ func (v *Validator) AwaitSetUp() {
 		return !reply.Failed
 	})
 
+	// Kinds lists the key-value operations of the connection. A program with its own model may have none of them, but
+	// if it has any, it needs Put.
 	if len(reply.Kinds) > 0 && !client.Has(checker.Put) && v.cluster.Program.Generate != nil {
 		v.sim.Fail(rules.ContractProgram,
 			fmt.Sprintf("Program.Connect returned a Connection with %v, but without Put", reply.Kinds))
@@ -54,7 +56,7 @@ func (v *Validator) AwaitJoin(client *workload.Client, server int) {
 		if !joined {
 			v.failLiveness("Join of server %d has failed for %v", server, v.timeout())
 		}
-		if !hasJoin { // The server joins by itself, and nothing shows when.
+		if !hasJoin { // The server joins by itself, and nothing shows when, so wait for half the time of an election.
 			v.sim.Sleep(v.cluster.Election / 2)
 		}
 	}
@@ -98,12 +100,14 @@ func (v *Validator) awaitFirstWrite(client *workload.Client, when string) (began
 
 // checkGetOfMissingKey fails the run if reads only fail because their key does not exist yet.
 func (v *Validator) checkGetOfMissingKey(client *workload.Client) {
+	// The key is only known to be missing if nothing has tried to write yet.
 	for _, op := range v.workload.Pool.Recorder.History() {
 		if op.Input.Kind != checker.Get {
 			return
 		}
 	}
 
+	// Collect the recent errors now, before the requests below add their own.
 	readErrors := v.describeErrors(v.sim.Now() - v.timeout()/2)
 	for i := range v.cluster.Servers {
 		if !v.sim.IsUp(i) {
@@ -164,7 +168,8 @@ func (v *Validator) FindSilentServers(client *workload.Client) {
 		return len(silent) == 0
 	})
 
-	// A server that is still computing would have answered on a faster host, so it must not pass for such a follower.
+	// A server that is still computing would have answered on a faster host, so it must not pass for a follower that
+	// never answers.
 	isComputing := func(server int) bool { return v.cluster.Servers[server].Machine.WasPreempted() }
 	if slices.ContainsFunc(silent, isComputing) {
 		client.Retry(v.timeout(), func() bool {

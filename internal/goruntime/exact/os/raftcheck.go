@@ -7,7 +7,8 @@ import (
 	_ "unsafe" // for go:linkname
 )
 
-// bubblePrinted is hooks.Printed.
+// bubblePrinted receives what goroutines in a bubble write to standard output and standard error. It is linked to
+// hooks.Printed.
 //
 //go:linkname bubblePrinted
 var bubblePrinted func(text []byte)
@@ -19,7 +20,7 @@ func (f *File) print(text []byte) {
 	}
 }
 
-// bubbleExited is hooks.Exited.
+// bubbleExited is called when a goroutine in a bubble calls Exit. It is linked to hooks.Exited.
 //
 //go:linkname bubbleExited
 var bubbleExited func(code int)

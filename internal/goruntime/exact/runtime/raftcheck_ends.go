@@ -4,22 +4,22 @@ package runtime
 
 import _ "unsafe" // for go:linkname
 
-// bubblePanicked is hooks.Panicked.
+// bubblePanicked is called when a node's goroutine does not recover from a panic. It is linked to hooks.Panicked.
 //
 //go:linkname bubblePanicked
 var bubblePanicked func(value any)
 
-// bubbleExitGoroutine is hooks.ExitGoroutine.
+// bubbleExitGoroutine ends the calling goroutine without running deferred calls. It is linked to hooks.ExitGoroutine.
 //
 //go:linkname bubbleExitGoroutine
 var bubbleExitGoroutine func() = goexit1
 
-// bubbleStopped is hooks.Stopped.
+// bubbleStopped is true for the nodes whose timers no longer fire. It is linked to hooks.Stopped.
 //
 //go:linkname bubbleStopped
 var bubbleStopped []bool
 
-// bubbleTimers is hooks.Timers.
+// bubbleTimers counts the timers that have fired in bubbles. It is linked to hooks.Timers.
 //
 //go:linkname bubbleTimers
 var bubbleTimers int

@@ -4,7 +4,7 @@ package runtime
 
 import "unsafe"
 
-// A lockWait is a goroutine that waits for a mutex. It is hooks.LockWait.
+// A lockWait is a goroutine that waits for a mutex. It must match hooks.LockWait.
 type lockWait struct {
 	mutex     unsafe.Pointer
 	goroutine uint64
@@ -23,12 +23,12 @@ type lockStep struct {
 // stepCalled is the kind of step at the beginning of a call from raftcheck.
 const stepCalled = 1
 
-// bubbleWaits is hooks.LockWaits.
+// bubbleWaits returns the goroutines of the caller's bubble that wait for a mutex. It is linked to hooks.LockWaits.
 //
 //go:linkname bubbleWaits
 var bubbleWaits func() []lockWait = lockWaits
 
-// bubbleLocking is hooks.Locking.
+// bubbleLocking sets the lockHook of the caller's bubble. It is linked to hooks.Locking.
 //
 //go:linkname bubbleLocking
 var bubbleLocking func(f lockHook) = func(f lockHook) { getg().bubble.locking = f }
@@ -36,7 +36,8 @@ var bubbleLocking func(f lockHook) = func(f lockHook) { getg().bubble.locking = 
 // A lockHook is called before a goroutine locks a mutex. It gets the goroutine's step, and returns the new one.
 type lockHook = func(at [4]uintptr, before int) int
 
-// bubbleIsolated is hooks.Isolated.
+// bubbleIsolated calls f without lock delays, busy loop detection, or any effect on later random numbers. It is linked
+// to hooks.Isolated.
 //
 //go:linkname bubbleIsolated
 var bubbleIsolated func(f func()) = runIsolated

@@ -4,9 +4,9 @@ package runtime
 
 import "unsafe"
 
-// Virtual time does not advance while a goroutine runs. So a goroutine that checks a condition again and again
-// without waiting would stop it forever. On a real clock, such code works. So a goroutine sleeps for a moment
-//   - if it makes very many calls at one instant that such a loop may have, such as Lock and time.Now
+// Virtual time does not advance while a goroutine runs, so a busy loop that works on a real clock would stop it
+// forever. The runtime therefore pauses a goroutine, which means putting it to sleep for loopPause,
+//   - if it calls functions that are typical of polling, such as Lock and time.Now, very often at one instant
 //   - if it runs for seconds, for example because it only loads an atomic variable.
 const (
 	callsBeforePause   = 1 << 16 // more than correct code needs at one instant
@@ -14,7 +14,7 @@ const (
 	callsInIdleLoop    = 1 << 7  // the same if it has done nothing else for idleAfter pauses
 	idleAfter          = 10
 	knownLoopTimeSlice = 1000 * 1000        // real nanoseconds that a known loop may run between pauses
-	runBeforeOthers    = 1000 * 1000 * 1000 // how long a goroutine may run if others are ready
+	runBeforeOthers    = 1000 * 1000 * 1000 // real nanoseconds that a goroutine may run if others are ready
 	loopPause          = 10 * 1000 * 1000   // in nanoseconds of virtual time
 )
 
@@ -27,19 +27,20 @@ type goroutineCalls struct {
 	pauses    int    // consecutive pauses without another wait
 	woke      int64  // the virtual time at which the latest pause ended
 
-	ranLong bool // mustPreempt has asked pauseLoop to pause the goroutine
-	pause   timer
+	ranLong bool  // mustPreempt has asked pauseLoop to pause the goroutine
+	pause   timer // wakes the goroutine after pauseLoop has parked it
 
 	wants    *lockHolder // the holder of the mutex that the goroutine waits for, or nil
 	since    int64       // when it called Lock
-	hooked   bool        // it is in bubbleLocking or bubbleIsolated
+	hooked   bool        // it is in the lockHook or in bubbleIsolated, where countCall must not pause it
 	isolated bool        // it is in bubbleIsolated
-	step     lockStep
+	step     lockStep    // its latest action, which is passed to the lockHook
 
 	node int // see bubbleNode
 }
 
-// bubbleNode is hooks.Node.
+// bubbleNode assigns the calling goroutine to a node, unless number is 0. It returns the goroutine's node, or 0 for
+// none. It is linked to hooks.Node.
 //
 //go:linkname bubbleNode
 var bubbleNode func(number int) int = func(number int) int {
@@ -54,7 +55,7 @@ var bubbleNode func(number int) int = func(number int) int {
 	return gp.calls.node
 }
 
-// bubbleStack is hooks.Stack.
+// bubbleStack returns the innermost return addresses of its caller. It is linked to hooks.Stack.
 //
 //go:linkname bubbleStack
 var bubbleStack func() [8]uintptr = func() (callers [8]uintptr) {
@@ -62,14 +63,14 @@ var bubbleStack func() [8]uintptr = func() (callers [8]uintptr) {
 	return callers
 }
 
-// A goroutineLoop is where a goroutine has looped. It is hooks.Loop.
+// A goroutineLoop is where a goroutine has looped. It must match hooks.Loop.
 type goroutineLoop struct {
-	start     uintptr // the function of the go statement
-	at        [4]uintptr
-	preempted bool // the loop was preempted by a signal, so at is not deterministic
+	start     uintptr    // the function of the go statement
+	at        [4]uintptr // return addresses in the loop, the innermost first
+	preempted bool       // the loop was preempted by a signal, so at is not deterministic
 }
 
-// bubbleLoops has the first loops that were found. It is hooks.Loops.
+// bubbleLoops has the first loops that were found. It is linked to hooks.Loops.
 //
 //go:linkname bubbleLoops
 var bubbleLoops [16]goroutineLoop
@@ -143,15 +144,17 @@ func addLoop(loop goroutineLoop) {
 	}
 }
 
-// bubblePause lets the running goroutine of a bubble pause. It is hooks.Pause. The watchdog sets it if time stands
-// still, because the runtime does not know how much CPU time a goroutine got.
+// bubblePause lets the running goroutine of a bubble pause. It is linked to hooks.Pause. The watchdog sets it if time
+// stands still, because the runtime does not know how much CPU time a goroutine got.
 //
 //go:linkname bubblePause
 var bubblePause bool
 
 // mustPreempt reports whether the goroutine on a P has used up its time slice. sysmon calls it at least every 10 ms. If
 // the goroutine is in a busy loop, mustPreempt instead sends the signal that leads to pauseLoop.
-func mustPreempt(pp *p, tick *sysmontick, now int64, again *int) bool {
+//
+// retaken points to the result of retake. sysmon sleeps longer and longer while that stays 0.
+func mustPreempt(pp *p, tick *sysmontick, now int64, retaken *int) bool {
 	mp := pp.m.ptr()
 	if mp == nil {
 		return tick.schedwhen+runBeforeOthers <= now
@@ -163,12 +166,12 @@ func mustPreempt(pp *p, tick *sysmontick, now int64, again *int) bool {
 	pause := bubblePause
 	for i := range bubbleLoops {
 		if bubbleLoops[i].preempted && bubbleLoops[i].start == gp.startpc {
-			*again++ // keeps sysmon from backing off
+			*retaken++ // keeps sysmon from backing off
 			pause = pause || tick.schedwhen+knownLoopTimeSlice <= now
 		}
 	}
 	if pause {
-		// like preemptone, but not within the runtime
+		// Unlike preemptone, request only asynchronous preemption, which never stops the runtime's own code.
 		bubblePause = false
 		gp.calls.ranLong = true
 		pp.preempt = true
@@ -195,6 +198,7 @@ func pauseLoop(gp *g) {
 		t.init(goroutineReady, gp)
 	}
 	t.isFake = true
+	// A fake timer is added to the bubble of the current g. That is g0 here, so it joins the bubble for the call.
 	system := getg()
 	system.bubble = gp.bubble
 	t.reset(gp.bubble.now+loopPause, 0)
@@ -206,8 +210,8 @@ func pauseLoop(gp *g) {
 	park_m(gp)
 }
 
-// bubbleLate is added to all timers in bubbles, because a timer on a real clock always fires a little late. Otherwise
-// a loop that waits until a deadline has passed might never end. It is hooks.Lateness.
+// bubbleLate is added to one-shot timers in bubbles, because a timer on a real clock always fires a little late.
+// Otherwise a loop that waits until a deadline has passed might never end. It is linked to hooks.Lateness.
 //
 //go:linkname bubbleLate
 var bubbleLate int64 = 1000 * 1000

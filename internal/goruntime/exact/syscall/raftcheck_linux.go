@@ -15,7 +15,7 @@ var diskCalls [512]uint8
 //go:linkname diskCall
 var diskCall func(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1 uintptr, err Errno, done bool)
 
-// direct is hooks.Direct.
+// direct is a flag in a syscall number that bypasses diskCall. It must equal hooks.Direct.
 const direct = 1 << 30
 
 //go:nosplit
