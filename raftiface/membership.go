@@ -136,7 +136,7 @@ func (m Membership) Validate(replicas int) error {
 type MembershipChanger interface {
 	// ChangeMembership asks the replica to change the cluster's configuration to
 	// another one, which is not joint. It returns at once. It returns false and
-	// does nothing if
+	// appends at most a no-op entry if
 	//   - the replica is not the leader,
 	//   - another change is in progress: its entry is in the log, and neither committed nor lost,
 	//   - the implementation does not support this change (see [Features]).

@@ -16,12 +16,10 @@ type queue struct {
 
 	mu      sync.Mutex
 	waiting []raftiface.ApplyMsg
-	last    int // index of the latest message, or of the first snapshot
 }
 
-// newQueue returns the queue of a service that has restored the snapshot at index begin.
-func newQueue(out chan<- raftiface.ApplyMsg, begin int) *queue {
-	return &queue{out: out, more: make(chan struct{}, 1), last: begin}
+func newQueue(out chan<- raftiface.ApplyMsg) *queue {
+	return &queue{out: out, more: make(chan struct{}, 1)}
 }
 
 func (q *queue) add(msgs ...raftiface.ApplyMsg) {
@@ -31,8 +29,6 @@ func (q *queue) add(msgs ...raftiface.ApplyMsg) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.waiting = append(q.waiting, msgs...)
-	last := msgs[len(msgs)-1]
-	q.last = max(last.CommandIndex, last.SnapshotIndex, last.MembershipIndex)
 	select {
 	case q.more <- struct{}{}:
 	default:
@@ -45,13 +41,6 @@ func (q *queue) take() []raftiface.ApplyMsg {
 	msgs := q.waiting
 	q.waiting = nil
 	return msgs
-}
-
-// lastIndex returns the index that the service reaches when it has received all messages.
-func (q *queue) lastIndex() int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.last
 }
 
 // deliver sends the queue's messages, in order, until stop is closed.

@@ -109,14 +109,22 @@ func (d *disk) term(index uint64) uint64 {
 	return term
 }
 
-// entriesAfter returns the entries of the log after an index.
-func (d *disk) entriesAfter(index uint64) []*raftpb.Entry {
-	if index == uint64(d.lastIndex()) {
-		return nil
-	}
-	entries, err := d.log.Entries(index+1, uint64(d.lastIndex())+1, math.MaxUint64)
+// entry returns the entry at an index, which must be in the log and after the snapshot.
+func (d *disk) entry(index uint64) *raftpb.Entry {
+	entries, err := d.log.Entries(index, index+1, math.MaxUint64)
 	must(err)
-	return entries
+	return entries[0]
+}
+
+// serviceIndex translates an index of the library into one that the service reaches. The service never sees no-op
+// entries, so this is the last other entry up to the index, or else the snapshot.
+func (d *disk) serviceIndex(index uint64) int {
+	for ; index > d.base.GetIndex(); index-- {
+		if e := d.entry(index); isChange(e) || len(e.GetData()) > 0 {
+			return int(index)
+		}
+	}
+	return int(d.base.GetIndex())
 }
 
 // decodeImage returns the state that disk.write saved. If nothing is saved, it returns the

@@ -69,7 +69,7 @@
 //   - A restart panics if the saved commit index is below that of the snapshot. The adapter
 //     saves both together.
 //   - The index of a ReadState may be that of an empty entry. A service never applies that index,
-//     so it would wait forever. The adapter returns the index of the last delivered message.
+//     so it would wait forever. The adapter rounds the index down to an entry that is delivered.
 //   - A leader that steps down drops pending reads without an answer, so a read needs a timeout.
 //   - ReadOnlyLeaseBased can return stale values, even with perfect clocks. CheckQuorum takes up
 //     to two election timeouts to notice that the quorum is lost. The other replicas elect a new

@@ -3,7 +3,6 @@ package etcdraft
 import (
 	"slices"
 
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/confchange"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
@@ -12,28 +11,26 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ChangeMembership implements [raftiface.MembershipChanger]. If the library refuses a change, it
-// appends an empty entry and returns no error. So this method refuses these changes itself.
+// ChangeMembership implements [raftiface.MembershipChanger]. The library decides whether a change is safe now. If it is
+// not, the library appends a no-op entry instead and returns no error, so the answer comes from the log.
 func (r *Raft) ChangeMembership(to raftiface.Membership) (accepted bool) {
+	if to.Joint() || to.Validate(len(r.peers)) != nil {
+		return false
+	}
 	r.do(func() {
-		from := r.disk.membership()
-		if to.Joint() || to.Validate(len(r.peers)) != nil || to.Equal(from) || !r.mayChange() {
+		changes := between(r.disk.membership(), to)
+		if len(changes) == 0 { // The library would take this for a request to leave a joint configuration.
 			return
 		}
-		change := &raftpb.ConfChangeV2{Changes: between(from, to)}
-		accepted = r.node.ProposeConfChange(change) == nil
+
+		index := uint64(r.disk.lastIndex()) + 1
+		if err := r.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}); err != nil {
+			return // dropped
+		}
+		r.handleReady()
+		accepted = isChange(r.disk.entry(index))
 	})
 	return accepted
-}
-
-// mayChange reports whether the replica leads and no other change is pending. A new leader
-// counts every entry in its log as a pending change, until it has committed an entry of its own
-// term.
-func (r *Raft) mayChange() bool {
-	status := r.node.BasicStatus()
-	return status.RaftState == raft.StateLeader && !r.disk.membership().Joint() &&
-		r.disk.term(status.GetCommit()) == status.GetTerm() &&
-		!slices.ContainsFunc(r.disk.entriesAfter(status.GetCommit()), isChange)
 }
 
 func isChange(e *raftpb.Entry) bool { return e.GetType() == raftpb.EntryConfChangeV2 }

@@ -96,22 +96,32 @@ func TestChangeMembershipIsRefused(t *testing.T) {
 		require.True(t, leader.ChangeMembership(voters(0, 1, 2, 3)))
 		require.False(t, leader.ChangeMembership(voters(0, 1, 2, 4)), "another change is pending")
 		require.False(t, leader.ChangeMembership(voters(0, 1, 2, 3)), "the same change is pending")
-		require.Equal(t, before+1, leader.disk.lastIndex(), "a refused change appends an entry")
+		for index := before + 2; index <= leader.disk.lastIndex(); index++ {
+			require.Empty(t, leader.disk.entry(uint64(index)).GetData(), "a refused change may leave only a no-op")
+		}
 		w.net.Sleep(time.Second)
 		require.True(t, leader.ChangeMembership(voters(0, 1, 2, 3, 4)))
 	})
 }
 
-// TestNewLeaderRefusesChanges checks that a leader refuses changes until it has committed an
-// entry of its own term.
+// TestNewLeaderRefusesChanges checks that a leader refuses changes until it has applied the log that it inherited,
+// which might contain another change.
 func TestNewLeaderRefusesChanges(t *testing.T) {
 	inCluster(t, 3, func(w *rafts) {
-		w.crash(w.me(w.leader()))
+		old := w.leader()
+		w.net.Sleep(time.Second)
+		for i := range w.rafts {
+			w.net.Link(i, w.me(old)).Cut()
+		}
+		inherited, _, _ := old.Start("replicated, but not committed")
+		w.net.Sleep(10 * time.Millisecond)
+		w.crash(w.me(old))
+
 		refused := 0
-		for range 3000 {
-			w.net.Sleep(time.Millisecond)
+		for range 30_000 {
+			w.net.Sleep(100 * time.Microsecond)
 			for _, r := range w.rafts {
-				if _, isLeader := r.GetState(); !isLeader {
+				if _, isLeader := r.GetState(); !isLeader || r == old {
 					continue
 				}
 				if !r.ChangeMembership(voters(0, 1)) {
@@ -119,8 +129,7 @@ func TestNewLeaderRefusesChanges(t *testing.T) {
 					continue
 				}
 				require.NotZero(t, refused)
-				status := r.node.BasicStatus()
-				require.Equal(t, status.GetTerm(), r.disk.term(status.GetCommit()))
+				require.GreaterOrEqual(t, r.node.BasicStatus().Applied, uint64(inherited))
 				return
 			}
 		}

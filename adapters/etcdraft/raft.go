@@ -50,7 +50,7 @@ func newRaft(env raftiface.Env, v variant) (*Raft, error) {
 	r := &Raft{
 		peers:  env.Peers,
 		killed: make(chan struct{}),
-		queue:  newQueue(env.ApplyCh, int(disk.base.GetIndex())),
+		queue:  newQueue(env.ApplyCh),
 		config: config,
 		node:   node,
 		disk:   disk,
@@ -78,14 +78,11 @@ func (r *Raft) tick() {
 func (r *Raft) Start(command any) (index, term int, isLeader bool) {
 	data := encodeCommand(command)
 	r.do(func() {
-		if r.node.BasicStatus().RaftState != raft.StateLeader {
-			return
-		}
 		// Every Ready is already handled, so the log on disk is complete, and the command
 		// is the next entry.
 		next := r.disk.lastIndex() + 1
 		if err := r.node.Propose(data); err != nil {
-			return // dropped
+			return // dropped, for example because the replica is not the leader
 		}
 		index = next
 		term = r.term()
@@ -94,18 +91,17 @@ func (r *Raft) Start(command any) (index, term int, isLeader bool) {
 	return index, term, isLeader
 }
 
-// TransferLeadership implements [raftiface.LeaderTransferrer]. The library stops a transfer after
-// an election timeout. It ignores impossible transfers, and a second transfer would replace the
-// current one. So this method refuses both.
+// TransferLeadership implements [raftiface.LeaderTransferrer]. The library decides whether the target can take over,
+// and stops a transfer after an election timeout. On a follower it would forward the request, and during a transfer it
+// would switch to the new target. The contract has neither of these, so they are not asked for.
 func (r *Raft) TransferLeadership(to int) (accepted bool) {
 	r.do(func() {
 		status := r.node.BasicStatus()
-		if status.RaftState != raft.StateLeader || status.LeadTransferee != raft.None || status.ID == nodeID(to) ||
-			!r.disk.membership().Votes(to) {
+		if status.RaftState != raft.StateLeader || status.LeadTransferee != raft.None {
 			return
 		}
 		r.node.TransferLeader(nodeID(to))
-		accepted = true
+		accepted = r.node.BasicStatus().LeadTransferee != raft.None
 	})
 	return accepted
 }
@@ -217,7 +213,9 @@ func (r *Raft) handleReady() {
 		readable = append(readable, ready.ReadStates...)
 		r.node.Advance(ready)
 	}
-	r.reads.answer(readable, r.queue.lastIndex())
+	for _, s := range readable {
+		r.reads.answer(binary.BigEndian.Uint64(s.RequestCtx), r.disk.serviceIndex(s.Index))
+	}
 }
 
 // must panics if the library reports misuse.
@@ -275,17 +273,11 @@ func (rs *reads) add(answer chan<- int) (context uint64) {
 	return rs.next
 }
 
-// answer sends an index to the confirmed reads: that of the last message in the queue.
-//
-// The index in ReadState may be that of an entry without a command, which a service never
-// applies. The queue already has all commands up to that index.
-func (rs *reads) answer(confirmed []raft.ReadState, index int) {
-	for _, s := range confirmed {
-		context := binary.BigEndian.Uint64(s.RequestCtx)
-		if answer, ok := rs.waiting[context]; ok {
-			answer <- index
-			delete(rs.waiting, context)
-		}
+// answer sends an index to the read with a context, unless that read has timed out.
+func (rs *reads) answer(context uint64, index int) {
+	if answer, ok := rs.waiting[context]; ok {
+		answer <- index
+		delete(rs.waiting, context)
 	}
 }
 

@@ -76,12 +76,13 @@ func (r *Raft) Step(message *Message) {
 //
 // The library ignores a snapshot whose configuration does not include this replica. It expects
 // that a leader takes a new snapshot when it sends one. Here, the latest snapshot may be older
-// than the replica's membership. Then the replica restarts with this snapshot.
+// than the replica's membership. Only then does the adapter restart the replica with this snapshot.
 func (r *Raft) Install(message *Message, _ *Received) {
 	m := message.decode()
 	r.do(func() {
 		_ = r.node.Step(m)
-		if r.ignored(m) {
+		members := membershipOf(m.GetSnapshot().GetMetadata().GetConfState())
+		if !members.Has(replicaOf(r.config.ID)) && r.ignored(m) {
 			r.startFrom(m.GetSnapshot())
 		}
 	})
