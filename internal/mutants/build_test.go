@@ -16,7 +16,7 @@ import (
 // overlay that build gives to the go command.
 const copies = "github.com/raftcheck/raftcheck/internal/mutants/patched/"
 
-// patched has an implementation for each patch. It is empty, except in the test binary
+// patched has an implementation for each patch and form, by [patch.key]. It is empty, except in the test binary
 // that build makes.
 var patched = map[string]raftiface.Implementation{}
 
@@ -90,13 +90,14 @@ func compile(dir, binary string, patches []*patch, toolchain *goruntime.Toolchai
 		if p.err != nil {
 			continue
 		}
-		implementation := fmt.Sprintf("p%d.%s()", i, constructors[p.needs])
 		fmt.Fprintf(&imports, "import p%d %q\n", i, copies+p.name+"/"+p.folder())
 		registry := "patched"
 		if p.isService() {
 			registry = "patchedServices"
 		}
-		fmt.Fprintf(&elements, "\t%s[%q] = %s\n", registry, p.name, implementation)
+		for _, form := range p.forms() {
+			fmt.Fprintf(&elements, "\t%s[%q] = p%d.%s()\n", registry, form.key(), i, constructors[form.needs])
+		}
 	}
 	generated := filepath.Join(dir, "patched_test.go")
 	text := fmt.Sprintf("package mutants\n\n%s\nfunc init() {\n%s}\n", &imports, &elements)

@@ -268,7 +268,7 @@ func repeat(t *testing.T) string {
 	return command
 }
 
-// patchVar is the environment variable with the name of the patch that TestPatched runs.
+// patchVar is the environment variable with the key of the patch that TestPatched runs.
 const patchVar = "RAFTCHECK_PATCH"
 
 // run runs scenarios on a patched Raft in a process of its own. It also returns the processor time.
@@ -287,7 +287,7 @@ func run(
 	command := exec.Command(binary, append(flags, "-test.run="+pattern,
 		"-raft.artifacts="+artifacts, fmt.Sprint("-raft.seed=", seed), fmt.Sprint("-raft.seeds=", seeds))...)
 	// The other processors run other patches.
-	command.Env = append(os.Environ(), "GOMAXPROCS=1", patchVar+"="+p.name)
+	command.Env = append(os.Environ(), "GOMAXPROCS=1", patchVar+"="+p.key())
 	if p.property == rules.Linearizability {
 		command.Env = append(command.Env, clientsOnlyVar+"=1")
 	}

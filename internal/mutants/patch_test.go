@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -37,6 +38,25 @@ type patch struct {
 var constructors = map[string]string{
 	"": "Implementation", "features": "Full", "leases": "Leased", "service": "Service", "shards": "WithShards",
 }
+
+// raftForms has the values of Needs for the forms of the reference. Each form has the features of those before it.
+var raftForms = []string{"", "features", "leases"}
+
+// forms returns a copy of the patch for each form of the reference that has the features that it needs.
+func (p *patch) forms() (forms []*patch) {
+	if p.isService() {
+		return []*patch{p}
+	}
+	for _, needs := range raftForms[slices.Index(raftForms, p.needs):] {
+		form := *p
+		form.needs = needs
+		forms = append(forms, &form)
+	}
+	return forms
+}
+
+// key identifies a patch together with its form, such as "corpus/election/vote-not-saved on Full".
+func (p *patch) key() string { return p.name + " on " + constructors[p.needs] }
 
 // folder returns the folder of the package that the patch changes: that of the reference Raft, or of
 // the example of a service.
