@@ -160,12 +160,17 @@ func copyLibrary(t *testing.T, adapter, module string) (library, workspace strin
 
 // plant adds the bug to a copy of its library until the test ends.
 func (b bug) plant(t *testing.T, library string) {
-	name := filepath.Join(library, b.file)
+	editUntilCleanup(t, filepath.Join(library, b.file), func(source string) string {
+		before, after, found := strings.Cut(source, b.old)
+		require.True(t, found, "%s does not contain %q", b.file, b.old)
+		return before + b.new + after
+	})
+}
+
+// editUntilCleanup changes the content of a file, and restores it when the test ends.
+func editUntilCleanup(t *testing.T, name string, edit func(string) string) {
 	original, err := os.ReadFile(name)
 	require.NoError(t, err)
-	before, after, found := strings.Cut(string(original), b.old)
-	require.True(t, found, "%s does not contain %q", b.file, b.old)
-
-	require.NoError(t, os.WriteFile(name, []byte(before+b.new+after), 0o666))
+	require.NoError(t, os.WriteFile(name, []byte(edit(string(original))), 0o666))
 	t.Cleanup(func() { require.NoError(t, os.WriteFile(name, original, 0o666)) })
 }
