@@ -183,10 +183,13 @@ func TestLeaderMayRefuseATransferForAWhile(t *testing.T) {
 		"membership/TransferToNonVoter")
 }
 
-// TestSituationThatIsNotReached has leaders that append a no-op, so the entry of Figure 8 is committed in step (c).
+// TestSituationThatIsNotReached has leaders that append a no-op, and messages that cannot be read. So the scenario
+// cannot hold back the no-op, and the entry of Figure 8 is committed in step (c).
 func TestSituationThatIsNotReached(t *testing.T) {
+	impl := raft.Full()
+	impl.Translate = func(string, any, bool) (raftiface.Message, bool) { return raftiface.Message{}, false }
 	forScenarios(t, func(t *testing.T, sc scenario.Scenario) {
-		why := mustPass(t, raft.Full(), sc, 1).NotReached
+		why := mustPass(t, impl, sc, 1).NotReached
 		require.Regexp(t, `^in step \(.\), S\d \(replica \d\) was not elected`, why)
 	}, "agreement/Figure8Overwritten")
 }

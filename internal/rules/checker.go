@@ -130,6 +130,17 @@ func (c *Checker) LastLedTerm(replica int) (term int) {
 	return c.models[replica].replicas[replica].ledTerm
 }
 
+// MayHaveAcknowledged reports whether a leader has received, in its current term, a follower's acknowledgement of the
+// entries up to an index. It also returns true if AppendEntries or its replies cannot be read.
+func (c *Checker) MayHaveAcknowledged(follower, leader, index int) bool {
+	m := c.models[leader]
+	if !m.acksRead || c.readability.unread&appending != 0 {
+		return true
+	}
+	acked := m.replicas[follower].peers[leader].acked
+	return acked.Term == c.LastLedTerm(leader) && acked.Index >= index
+}
+
 // HasCommittedAll reports whether the commit index of a leader has reached the last entry that it sent.
 func (c *Checker) HasCommittedAll(leader int) bool {
 	r := c.models[leader].replicas[leader]

@@ -102,6 +102,26 @@ func (s *Sim) minoritySide(victims []int) []int {
 	return side
 }
 
+// BlockTo is like [Sim.Block], but holds back the messages to a node for which selects returns true. what describes
+// them for the trace. The network calls selects under its lock, in the order of arrival. Messages that an earlier block
+// holds arrive unless they are selected.
+func (s *Sim) BlockTo(node int, what string, selects func(from int, m *trace.Message) bool) {
+	text := fmt.Sprintf("block [%d]: the network holds back %s", node, what)
+	s.Inject("block", []int{node}, text, func() {
+		countFault := s.countFaultOnce()
+		s.setGate(func(from, to int, m *trace.Message) bool {
+			if to != node {
+				return false
+			}
+			isHeld := selects(from, m)
+			if isHeld {
+				countFault()
+			}
+			return isHeld
+		}, Deliver)
+	})
+}
+
 // Unblock ends the block.
 func (s *Sim) Unblock(earlier Fate) {
 	s.Step()

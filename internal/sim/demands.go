@@ -21,3 +21,6 @@ var Demands = []Demand{LimitedBandwidth, RepeatedSnapshots, DelayedLocks}
 
 // Demands reports whether a demand applies to the run, that is, whether it is not waived.
 func (c Config) Demands(d Demand) bool { return !slices.Contains(c.Waived, d) }
+
+// Demands is [Config.Demands] for the configuration of the run.
+func (s *Sim) Demands(d Demand) bool { return s.config.Demands(d) }

@@ -1,5 +1,5 @@
-// Package libraries checks that the known issues of the library adapters do not excuse other bugs. It plants bugs in
-// temporary copies of the libraries. Each violates a property for which the adapter has a known issue.
+// Package libraries plants bugs in temporary copies of the libraries that have adapters. It checks that the suites
+// catch them, and that the known issues of the adapters do not excuse them.
 package libraries
 
 import (
@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -110,12 +111,42 @@ var etcdBugs = []bug{
 	},
 }
 
-func TestHashicorp(t *testing.T) {
-	testBugs(t, "hashicorpraft", "github.com/hashicorp/raft", hashicorpBugs)
-}
-func TestEtcd(t *testing.T) { testBugs(t, "etcdraft", "go.etcd.io/raft/v3", etcdBugs) }
+// With these bugs, a leader commits entries of earlier terms by counting replicas (§5.4.2, Figure 8).
+var (
+	hashicorpFigure8 = []bug{
+		{
+			"batches by count", "commitment.go", " && quorumMatchIndex >= c.startIndex", "",
+			"TestRaft/agreement/Figure8Overwritten",
+		},
+	}
+	etcdFigure8 = []bug{
+		{"without PreVote", "log.go", " && l.matchTerm(at)", "", "TestRaft/agreement/Figure8Overwritten"},
+		{"with PreVote", "log.go", " && l.matchTerm(at)", "", "TestRaftWithPreVote/agreement/Figure8Overwritten"},
+	}
+)
 
-func testBugs(t *testing.T, adapter, module string, bugs []bug) {
+const (
+	hashicorpModule = "github.com/hashicorp/raft"
+	etcdModule      = "go.etcd.io/raft/v3"
+)
+
+func TestHashicorp(t *testing.T) { testBugs(t, "hashicorpraft", hashicorpModule, hashicorpBugs) }
+func TestEtcd(t *testing.T)      { testBugs(t, "etcdraft", etcdModule, etcdBugs) }
+
+// TestFigure8 wants every seed to fail, because a default run gives the scenario only one.
+func TestFigure8(t *testing.T) {
+	violatesCommitQuorum := func(t *testing.T, run results.Run) {
+		require.NotNil(t, run.Failure, "seed %d misses the bug", run.Seed)
+		assert.EqualValues(t, rules.CommitQuorum, run.Failure.Property, "seed %d", run.Seed)
+	}
+	t.Run("hashicorp", func(t *testing.T) {
+		testBugs(t, "hashicorpraft", hashicorpModule, hashicorpFigure8, violatesCommitQuorum)
+	})
+	t.Run("etcd", func(t *testing.T) { testBugs(t, "etcdraft", etcdModule, etcdFigure8, violatesCommitQuorum) })
+}
+
+// testBugs checks that each bug causes a failure and is never excused. Further checks apply to each run.
+func testBugs(t *testing.T, adapter, module string, bugs []bug, checks ...func(*testing.T, results.Run)) {
 	testenv.Long(t, "it builds the library for each bug")
 	adapter, err := filepath.Abs(filepath.Join("..", "..", "..", "adapters", adapter))
 	require.NoError(t, err)
@@ -136,6 +167,9 @@ func testBugs(t *testing.T, adapter, module string, bugs []bug) {
 			require.NoError(t, err, "%s", output)
 			assert.NotEmpty(t, found.Groups(), "no failure counts")
 			for _, run := range found.Runs {
+				for _, check := range checks {
+					check(t, run)
+				}
 				if run.Failure != nil {
 					t.Logf("seed %d: %s", run.Seed, run.Failure.Property)
 					assert.Empty(t, run.Excuse, "seed %d is excused: %v", run.Seed, run.Failure)
