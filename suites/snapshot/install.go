@@ -234,6 +234,9 @@ func voteBeforeInstall(c *cluster.Cluster) {
 		c.Heal()
 		c.CheckOneLeader()
 	}
+	if !reached {
+		reached = stage(c, stageVoteBeforeInstall)
+	}
 	c.Require(reached, "the voter never had a snapshot and a late vote request of the same term")
 	c.RequireInstall()
 }
@@ -278,6 +281,9 @@ func oldInstallReply(c *cluster.Cluster) {
 		c.Sleep(c.Heartbeat() / 10)
 		c.Heal()
 		c.Restart(behind)
+	}
+	if !reached {
+		reached = stage(c, stageOldInstallReply)
 	}
 	c.Require(reached, "no leader was elected again after a replica of a later term rejected its snapshot")
 	c.RequireInstall()
