@@ -1,0 +1,16 @@
+package etcdraft_test
+
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/adapters/etcdraft"
+	"github.com/raftcheck/raftcheck/internal/targettest"
+)
+
+func TestReachesTargetStates(t *testing.T) {
+	targettest.Run(t, etcdraft.WithPreVote(), []string{
+		// The library forbids adding a removed ID again, and panics in this scenario, so no run finishes. That is the
+		// known issue reusesID.
+		"membership/ComesBackEmpty",
+	})
+}

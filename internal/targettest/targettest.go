@@ -1,0 +1,69 @@
+// Package targettest checks that the scripted scenarios reach their target states on a production Raft. Pre-votes, a
+// no-op entry or batching can spoil the set-up of a scenario, which then tests nothing and still does not fail.
+package targettest
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/catalog"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// maxSeeds is how many seeds a scenario gets to reach its target state once.
+const maxSeeds = 5
+
+// Run fails the test for each scripted scenario that applies to impl and never reaches its target state.
+//
+// impossible lists the exceptions as "suite/Scenario". Each needs a comment that shows why impl cannot be in that
+// state. An exception that does reach its target state fails the test, too.
+func Run(t *testing.T, impl raftiface.Implementation, impossible []string) {
+	testenv.Slow(t, "it runs every scripted scenario")
+
+	var names []string
+	for _, suite := range catalog.Rafts() {
+		if suite.Name == "election" { // Its scenarios with rival candidates do not get past pre-votes.
+			continue
+		}
+		for _, sc := range suite.Scenarios {
+			isRandom := sc.Vary != nil
+			if isRandom || impl.Features.Missing(sc.Needs) != nil {
+				continue
+			}
+
+			name := suite.Name + "/" + sc.Name
+			names = append(names, name)
+			t.Run(name, func(t *testing.T) {
+				reached := runUntilReached(t, impl, suite.Name, sc)
+				if slices.Contains(impossible, name) {
+					require.False(t, reached, "the target state is listed as impossible, but was reached")
+				} else {
+					require.True(t, reached, "none of %d seeds reached the target state", maxSeeds)
+				}
+			})
+		}
+	}
+	require.Subset(t, names, impossible, "an exception names no scenario that applies")
+}
+
+// runUntilReached reports whether one of the first maxSeeds seeds reaches the target state. A run that fails, for
+// example with a known issue, may have ended before that state, so it does not count.
+func runUntilReached(t *testing.T, impl raftiface.Implementation, suite string, sc scenario.Scenario) bool {
+	for seed := uint64(1); seed <= maxSeeds; seed++ {
+		_, result := gotest.RunSeed(t, impl, suite, sc, seed)
+		switch {
+		case result.Failure != nil:
+			t.Logf("seed %d failed: %v", seed, result.Failure)
+		case result.NotReached != "":
+			t.Logf("seed %d: %s", seed, result.NotReached)
+		default:
+			return true
+		}
+	}
+	return false
+}
