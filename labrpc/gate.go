@@ -30,14 +30,32 @@ func (n *Network) SetGate(gate Gate, fate func() Fate) {
 		if gate != nil && gate(d.from, d.to, d.info) {
 			return false
 		}
-		switch f := fate(); f {
-		case Keep:
-			return false
-		case Lose:
-			n.loseLocked(trace.Lost, n.Now(), d)
-		default:
-			n.schedule.after(time.Duration(f), 0, func() { n.deliver(d, n.leave(d)) })
-		}
-		return true
+		return n.applyFateLocked(d, fate())
 	})
+}
+
+// ReleaseGated applies a fate to the selected messages that wait at the gate. The gate stays in place. isSelected must
+// not use the network.
+func (n *Network) ReleaseGated(isSelected func(from, to int, m *trace.Message) bool, fate Fate) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.gated = slices.DeleteFunc(n.gated, func(d *datagram) bool {
+		if !isSelected(d.from, d.to, d.info) {
+			return false
+		}
+		return n.applyFateLocked(d, fate)
+	})
+}
+
+// applyFateLocked applies a fate to a waiting message, and reports whether the message has left the gate.
+func (n *Network) applyFateLocked(d *datagram, fate Fate) (hasLeft bool) {
+	switch fate {
+	case Keep:
+		return false
+	case Lose:
+		n.loseLocked(trace.Lost, n.Now(), d)
+	default:
+		n.schedule.after(time.Duration(fate), 0, func() { n.deliver(d, n.leave(d)) })
+	}
+	return true
 }

@@ -30,6 +30,8 @@ type Observer struct {
 	warnings  []*Failure
 	saves     []int // by replica, how many saves have returned
 	causality causality
+
+	subscribers []func(trace.Event)
 }
 
 // Observe returns the observer of a run.
@@ -90,6 +92,14 @@ func (o *Observer) Add(e trace.Event) {
 	}
 }
 
+// Subscribe passes the events of each instant to f when that instant is over, in the order of the trace. The observer
+// is locked during f, so [Ask] can safely read what f writes.
+func (o *Observer) Subscribe(f func(trace.Event)) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.subscribers = append(o.subscribers, f)
+}
+
 // belongsInTrace reports whether an event belongs in the trace, which omits calls of Start that had no effect and
 // results of GetState that have not changed.
 func (o *Observer) belongsInTrace(e trace.Event) bool {
@@ -110,6 +120,9 @@ func (o *Observer) check(events []trace.Event) {
 	for _, e := range events {
 		if e.Message != nil && !o.checker.inSameCluster(e.From, e.To) {
 			continue // not a message of a Raft
+		}
+		for _, notify := range o.subscribers {
+			notify(e)
 		}
 		if wrong := o.checker.checkConfiguration(e); wrong != "" {
 			o.fail(Failure{Property: ContractApplyMsg, At: e.At, What: []string{wrong}})

@@ -29,6 +29,7 @@
 //	stalls.go    StallLocks, Freeze, Thaw, StopStalls
 //	triggers.go  TrackTriggers, Await and Roles, to wait for a step of the protocol
 //	block.go     Block and Unblock, to keep back some messages just then
+//	stepwise.go  HoldAll, DeliverHeld and DropHeld, to choose the order of all messages
 //	disk.go      RaftStateSize, SnapshotSize
 //	sizes.go     SetBandwidths and Grow, so that large data takes time
 //	outage.go    AllowOutage

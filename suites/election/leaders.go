@@ -30,6 +30,7 @@ func muteLeader(c *cluster.Cluster) {
 // bridge leaves the leader one follower. The other two replicas reach this follower too
 // and need it for a quorum.
 func bridge(c *cluster.Cluster) {
+	votes := trackVotes(c)
 	reached := false
 	for range 3 {
 		c.Commit(c.Size())
@@ -61,6 +62,12 @@ func bridge(c *cluster.Cluster) {
 		c.Heal()
 		c.StopClients()
 		c.Commit(c.Size())
+	}
+
+	if votes.usesPreVote() {
+		for range 3 {
+			stageFollowerInLaterTerm(c, votes)
+		}
 	}
 	c.Require(reached, "the follower between the two sides never left the term of its leader")
 }
@@ -110,9 +117,15 @@ func staleHeartbeats(c *cluster.Cluster) {
 // votesOfTwoTerms lets a candidate reach one voter and then, in a later term, another
 // one. With its own vote it has three of five votes, but not in one term.
 func votesOfTwoTerms(c *cluster.Cluster) {
-	reached := false
+	votes := trackVotes(c)
+	seemsReached := false
 	for range 10 {
 		c.Commit(c.Size())
+		if votes.usesPreVote() {
+			stageVotesInTwoTerms(c, votes)
+			continue
+		}
+
 		leader := c.CheckOneLeader()
 		candidate := c.NextAfter(leader, 1)
 		first := c.NextAfter(leader, 2)
@@ -126,12 +139,13 @@ func votesOfTwoTerms(c *cluster.Cluster) {
 		if c.Until(c.ElectionTimeout(), func() bool { return c.Term(candidate) > voted }) && !c.IsLeader(second) {
 			c.Partition([]int{candidate, second}, c.Others(candidate, first, second))
 			c.CheckNoLeader(candidate, second)
-			reached = true
+			seemsReached = true
 		}
 		c.Heal()
 		c.CheckOneLeader()
 	}
-	c.Require(reached, "no candidate without a quorum started a second election")
+	c.Require(votes.hasReached(votesInTwoTerms, seemsReached),
+		"no candidate received the votes of different replicas in two terms")
 }
 
 // isolatedReplicaReturns disconnects a follower for half a minute. With PreVote its term

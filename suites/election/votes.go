@@ -11,7 +11,8 @@ import (
 // voter votes for the first one, crashes and restarts. Then the second one requests its
 // vote in the same term.
 func voteSurvivesCrash(c *cluster.Cluster) {
-	reached := false
+	votes := trackVotes(c)
+	seemsReached := false
 	for round := range 30 {
 		c.Commit(c.Size()) // both candidates are as up-to-date as the voter
 		voter := c.CheckOneLeader()
@@ -33,7 +34,7 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 			}
 			return c.IsLeader(winner) || !c.IsUp(voter)
 		})
-		reached = reached || c.IsLeader(winner)
+		seemsReached = seemsReached || c.IsLeader(winner)
 		if c.IsUp(voter) && round%3 == 2 {
 			c.Shutdown(voter)
 		} else if c.IsUp(voter) {
@@ -44,7 +45,17 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 		c.CheckOneLeader(voter, loser)
 		c.Heal()
 	}
-	c.Require(reached, "the voter never elected one of the two candidates before its crash")
+
+	if votes.usesPreVote() {
+		for _, stop := range voterStops {
+			for _, waits := range []bool{false, true} {
+				c.Commit(c.Size())
+				stageRivalAfterRestart(c, votes, stop, waits)
+			}
+		}
+	}
+	c.Require(votes.hasReached(rivalAfterRestart, seemsReached),
+		"no restarted voter received another candidate's request for the term of its vote")
 }
 
 // unseat ends the leadership of a replica, so that it follows no leader. A Raft that only elects cannot restart. Then a
@@ -63,9 +74,15 @@ func unseat(c *cluster.Cluster, leader, follower int) bool {
 // lateVoteRequests delays the vote requests of one candidate until another one has been
 // elected in the same term.
 func lateVoteRequests(c *cluster.Cluster) {
-	reached := false
-	for range 20 {
+	votes := trackVotes(c)
+	seemsReached := false
+	for round := range 20 {
 		c.Commit(c.Size())
+		if votes.usesPreVote() {
+			stageLateRequest(c, votes, round)
+			continue
+		}
+
 		old := c.CheckOneLeader()
 		term := c.Term(old)
 		late := c.NextAfter(old, 1)
@@ -85,7 +102,7 @@ func lateVoteRequests(c *cluster.Cluster) {
 
 		winner := c.CheckLeaderAfter(term, voters...)
 		if c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= c.Term(winner) }) {
-			reached = true
+			seemsReached = true
 		}
 		for _, i := range voters {
 			c.HealLink(i, late)
@@ -95,16 +112,23 @@ func lateVoteRequests(c *cluster.Cluster) {
 		c.Heal()
 		c.CheckOneLeader()
 	}
-	c.Require(reached, "the delayed candidate never came to the term of the winner")
+	c.Require(votes.hasReached(requestAfterElection, seemsReached),
+		"no vote request arrived in a term that another candidate had won")
 }
 
 // votesOfEarlierTerms connects a voter to two candidates that cannot reach each other. It
 // delays the voter's reply to the first one until the voter has voted for the second one
 // in a later term that the first one has also reached.
 func votesOfEarlierTerms(c *cluster.Cluster) {
-	reached := false
+	votes := trackVotes(c)
+	seemsReached := false
 	for range 40 {
 		c.Commit(c.Size())
+		if votes.usesPreVote() {
+			stageStaleVote(c, votes)
+			continue
+		}
+
 		voter := c.CheckOneLeader()
 		term := c.Term(voter)
 		late, other := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
@@ -117,22 +141,29 @@ func votesOfEarlierTerms(c *cluster.Cluster) {
 
 		elected := c.Until(c.ElectionTimeout(), func() bool { return leadsAfter(c, term, voter, other) })
 		level := c.Until(c.ElectionTimeout(), func() bool { return c.Term(late) >= max(c.Term(other), c.Term(voter)) })
-		reached = reached || elected && level
+		seemsReached = seemsReached || elected && level
 		c.ReleaseLink(voter, late)
 		c.Sleep(100 * time.Millisecond)
 		c.Heal()
 		c.CheckOneLeader()
 	}
-	c.Require(reached, "the candidate with the delayed vote never came to the term of another leader")
+	c.Require(votes.hasReached(staleVote, seemsReached),
+		"no candidate received a vote from an earlier term")
 }
 
 // votesMeetLaterTerm delivers a vote to a candidate, and right after it a vote request
 // with a later term. The candidate has won the earlier term but has no votes in the later
 // one.
 func votesMeetLaterTerm(c *cluster.Cluster) {
-	reached := false
+	votes := trackVotes(c)
+	seemsReached := false
 	for range 10 {
 		c.Commit(c.Size())
+		if votes.usesPreVote() {
+			stageLaterTermAfterVote(c, votes)
+			continue
+		}
+
 		voter := c.CheckOneLeader()
 		term := c.Term(voter)
 		early, late := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
@@ -151,7 +182,7 @@ func votesMeetLaterTerm(c *cluster.Cluster) {
 			asked := c.Term(early)
 			return asked > term && c.Term(voter) == asked && c.Term(late) > max(asked, ahead)
 		})
-		reached = reached || inFlight
+		seemsReached = seemsReached || inFlight
 		c.HealLink(early, late)
 		c.ReleaseLink(voter, early)
 		c.Sleep(2 * time.Millisecond)
@@ -165,13 +196,15 @@ func votesMeetLaterTerm(c *cluster.Cluster) {
 		c.Heal()
 		c.CheckOneLeader()
 	}
-	c.Require(reached, "a vote and a request of a later term were never in flight together")
+	c.Require(votes.hasReached(laterTermAfterVote, seemsReached),
+		"no candidate received a request of a later term right after a vote")
 }
 
 // lateVoteReplies delays the replies of a candidate's only voter over many terms. Then it
 // delivers all of them at once, and each twice.
 func lateVoteReplies(c *cluster.Cluster) {
-	reached := false
+	votes := trackVotes(c)
+	seemsReached := false
 	for range 6 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
@@ -181,14 +214,22 @@ func lateVoteReplies(c *cluster.Cluster) {
 		c.HoldLink(voter, candidate)
 		sent := c.Sent(candidate)
 		c.Sleep(c.ElectionTimeout() / 2)
-		reached = reached || c.Sent(candidate) > sent
+		seemsReached = seemsReached || c.Sent(candidate) > sent
 
 		c.ReleaseLink(voter, candidate)
 		c.CheckNoLeader(candidate, voter)
 		c.SetLink(voter, candidate, labrpc.Reliable)
 		c.Heal()
 	}
-	c.Require(reached, "the replica in the minority never requested a vote")
+
+	if votes.usesPreVote() {
+		for range 3 {
+			c.Commit(c.Size())
+			stageMinorityVotes(c, votes)
+		}
+	}
+	c.Require(votes.hasReached(staleVote, seemsReached),
+		"the candidate in the minority never received a late vote")
 }
 
 // evenSplit partitions a cluster of four into halves. Two replicas are not a majority,
@@ -238,6 +279,7 @@ func firstVoteReplyLost(c *cluster.Cluster) {
 // longerOlderLog gives two of five replicas a log that is longer than the others' but
 // ends in an older term. Then it disconnects the current leader.
 func longerOlderLog(c *cluster.Cluster) {
+	votes := trackVotes(c)
 	reached := false
 	for range 10 {
 		c.Commit(c.Size())
@@ -261,6 +303,13 @@ func longerOlderLog(c *cluster.Cluster) {
 		next := c.CheckLeaderAfter(term, c.Others(newer)...)
 		c.Start(next)
 		c.Heal()
+	}
+
+	if votes.usesPreVote() {
+		for range 3 {
+			c.Commit(c.Size())
+			stageLongerOlderLog(c, votes)
+		}
 	}
 	c.Require(reached, "the leader in the minority never accepted a command")
 }

@@ -1,0 +1,39 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A MessageClass selects messages by their content.
+type MessageClass struct {
+	Name     string                    // a plural for the trace, such as "vote requests"
+	Contains func(*trace.Message) bool // runs under the network's lock
+}
+
+// HoldAll holds back all messages between nodes until [Sim.Unblock], so that a scenario can deliver them step by step.
+func (s *Sim) HoldAll() {
+	s.Inject("block", nil, "block: the network holds back all messages", func() {
+		s.CountFault()
+		s.setGate(func(from, to int, _ *trace.Message) bool { return from != to && max(from, to) < s.Size() }, Keep)
+	})
+}
+
+// DeliverHeld delivers the messages of a class from one node to some others that [Sim.HoldAll] has held so far.
+func (s *Sim) DeliverHeld(class MessageClass, sender int, receivers ...int) {
+	s.Step()
+	s.Note("the held %s from %d to %v arrive", class.Name, sender, receivers)
+	const atOnce labrpc.Fate = 0
+	s.net.ReleaseGated(func(from, to int, m *trace.Message) bool {
+		return from == sender && slices.Contains(receivers, to) && class.Contains(m)
+	}, atOnce)
+}
+
+// DropHeld loses the messages of a class that [Sim.HoldAll] has held so far.
+func (s *Sim) DropHeld(class MessageClass) {
+	s.Step()
+	s.Note("the held %s are lost", class.Name)
+	s.net.ReleaseGated(func(_, _ int, m *trace.Message) bool { return class.Contains(m) }, labrpc.Lose)
+}

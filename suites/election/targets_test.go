@@ -1,0 +1,55 @@
+package election
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raft"
+)
+
+// TestOneRoundReachesItsTarget also checks that ordinary elections and restarts do not count as the target state.
+func TestOneRoundReachesItsTarget(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		replicas int
+		target   target
+		stage    func(*cluster.Cluster, *voteTracker)
+	}{
+		{"rival after restart", 3, rivalAfterRestart, func(c *cluster.Cluster, votes *voteTracker) {
+			const waits = false
+			stageRivalAfterRestart(c, votes, voterStop{}, waits)
+		}},
+		{"request after election", 3, requestAfterElection, func(c *cluster.Cluster, votes *voteTracker) {
+			const round = 1
+			stageLateRequest(c, votes, round)
+		}},
+		{"stale vote", 3, staleVote, stageStaleVote},
+		{"later term after vote", 3, laterTermAfterVote, stageLaterTermAfterVote},
+		{"votes in two terms", 5, votesInTwoTerms, stageVotesInTwoTerms},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			const estimate = true // must be ignored, because the messages are readable
+			var before, after bool
+			result := cluster.Run(t, sim.Config{
+				Implementation: raft.Full(), Replicas: test.replicas, Seed: 1,
+				Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+			}, 0, func(c *cluster.Cluster) {
+				votes := trackVotes(c)
+				c.Commit(c.Size())
+				c.Reboot(c.Others()...)
+				c.Commit(c.Size())
+				before = votes.hasReached(test.target, estimate)
+				test.stage(c, votes)
+				after = votes.hasReached(test.target, estimate)
+			})
+			require.Nil(t, result.Failure)
+			require.False(t, before)
+			require.True(t, after)
+		})
+	}
+}
