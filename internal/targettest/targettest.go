@@ -27,9 +27,6 @@ func Run(t *testing.T, impl raftiface.Implementation, impossible []string) {
 
 	var names []string
 	for _, suite := range catalog.Rafts() {
-		if suite.Name == "election" { // Its scenarios with rival candidates do not get past pre-votes.
-			continue
-		}
 		for _, sc := range suite.Scenarios {
 			isRandom := sc.Vary != nil
 			if isRandom || impl.Features.Missing(sc.Needs) != nil {
