@@ -21,9 +21,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, versions, packages, programs, lab, mutants, variants, manual, kubernetes, adapters, databases,
-          etcd, etcd-messages, etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, ovsdb, zookeeper, ra,
-          dqlite, race, race-internal, seeds, soak, mutation]
+        part: [lint, versions, packages, programs, lab, mutants, mutation, variants, manual, kubernetes, adapters,
+          databases, etcd, etcd-messages, etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, ovsdb,
+          zookeeper, ra, dqlite, race, race-internal, seeds, soak]
     steps:
       - uses: actions/checkout@v7
       - name: Find the newest Go
