@@ -56,9 +56,12 @@ func collectVote(c *cluster.Cluster, candidate, voter int) {
 func awaitTimeouts(c *cluster.Cluster, t *voteTracker, replicas ...int) {
 	begin := c.Now()
 	isWaiting := func(i int) bool { return t.replicas[i].preVoteAt < begin }
-	c.Until(c.ElectionTimeout(), func() bool {
+	allAsked := c.Until(c.ElectionTimeout(), func() bool {
 		return t.holds(func() bool { return !slices.ContainsFunc(replicas, isWaiting) })
 	})
+	if !allAsked && t.campaignedWithoutPreVotes(begin) {
+		t.lacksPreVote = true
+	}
 	c.Sleep(c.Heartbeat() / 10) // until the requests are at the end of their links
 }
 

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
@@ -34,6 +35,9 @@ const noTerm = -1
 // A voteTracker follows the elections in the messages of a run, and recognizes the target states.
 type voteTracker struct {
 	c *cluster.Cluster
+	// lacksPreVote is set once a staged round has shown that the messages before the first election were something
+	// else, such as greetings. Only the scenario's goroutine uses it.
+	lacksPreVote bool
 
 	// The observer's lock guards the fields below. The scenario reads them through holds.
 	replicas    []replicaVotes
@@ -48,6 +52,7 @@ type voteTracker struct {
 type replicaVotes struct {
 	term         int           // the highest term that it has sent, or noTerm
 	campaignTerm int           // the term of its latest vote request, or noTerm
+	campaignAt   time.Duration // when it last sent a vote request, or 0
 	granted      vote          // the latest vote that it has granted
 	received     vote          // the latest vote that has reached it during the election of the vote's term
 	bootedAt     time.Duration // when it last restarted, or 0
@@ -80,7 +85,19 @@ func (t *voteTracker) holds(condition func() bool) bool {
 // usesPreVote reports whether the first election began with pre-votes, and its real votes could be told from them. The
 // Raft need not declare the feature.
 func (t *voteTracker) usesPreVote() bool {
+	if t.lacksPreVote {
+		return false
+	}
 	return t.holds(func() bool { return t.sawPreVotes && t.sawRequest && t.sawVote })
+}
+
+// campaignedWithoutPreVotes reports whether there were vote requests since a time, but no pre-vote messages at all.
+func (t *voteTracker) campaignedWithoutPreVotes(since time.Duration) bool {
+	sentRequest := func(r replicaVotes) bool { return r.campaignAt >= since }
+	sentPreVote := func(r replicaVotes) bool { return r.preVoteAt >= since }
+	return t.holds(func() bool {
+		return slices.ContainsFunc(t.replicas, sentRequest) && !slices.ContainsFunc(t.replicas, sentPreVote)
+	})
 }
 
 // hasReached reports whether the messages have shown a target state. If the votes of this Raft are not readable, it
@@ -122,6 +139,7 @@ func (t *voteTracker) recordSent(e trace.Event) {
 	switch {
 	case voteRequests.Contains(e.Message):
 		t.sawRequest = true
+		sender.campaignAt = e.At
 		sender.campaignTerm = max(sender.campaignTerm, term)
 	case grantsVote(e.Message):
 		t.sawVote = true
