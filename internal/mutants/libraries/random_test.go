@@ -149,9 +149,13 @@ func (b testbed) runSuites(t *testing.T) (verdict results.Verdict, reason string
 	return found.Verdict(), reason
 }
 
-// runOwnTests returns an error if the library's own tests fail or hang.
+// limitMemory runs a test binary with at most 2 GiB of data, because a mutant that loops may allocate without end.
+const limitMemory = `-exec=sh -c 'ulimit -d 2097152 && exec "$0" "$@"'`
+
+// runOwnTests returns an error if the library's own tests fail, hang or run out of memory.
 func (b testbed) runOwnTests() error {
-	command := exec.Command("go", "test", "-C", b.libraryDir, "-vet=off", "-failfast", "-timeout=5m", "./...")
+	command := exec.Command("go", "test", "-C", b.libraryDir, "-vet=off", "-failfast", "-timeout=5m",
+		limitMemory, "./...")
 	command.Env = append(os.Environ(), "GOWORK=off")
 	if output, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, output)
