@@ -54,12 +54,6 @@ func TestCall(t *testing.T) {
 			false, false, "send down", ms + failed},
 		{"to a replica that crashes before the request arrives", func(w *testNetwork) { w.After(ms/2, w.node(1).Halt) },
 			false, false, "send down", ms + failed},
-		{"to a replica that restarts before the request arrives",
-			func(w *testNetwork) { w.After(ms/2, func() { w.restart(1) }) },
-			false, false, "send down", ms + failed},
-		{"to a replica that starts before the request arrives",
-			func(w *testNetwork) { w.node(1).Halt(); w.After(ms/2, func() { w.boot(1) }) },
-			false, false, "send down", ms + failed},
 		{"to a replica that restarts in the handler", func(w *testNetwork) {
 			w.server(1).onPing = func(*ping, *pong) { w.restart(1) }
 		}, false, true, "send deliver (send) (lost)", 2*ms + failed},
@@ -130,6 +124,46 @@ func TestCall(t *testing.T) {
 				if w.server(1) != server {
 					require.Zero(t, w.server(1).pinged(), "the request reached a new instance")
 				}
+			})
+		})
+	}
+}
+
+func TestHeldRequestAfterRestart(t *testing.T) {
+	tests := []struct {
+		name    string
+		size    int
+		replace bool
+		handled int
+	}{
+		{name: "reaches the new instance once", handled: 1},
+		{name: "does not reach another machine", replace: true},
+		{name: "breaks off if it is a long transfer", size: 1 << 20},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			config := Config{
+				Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1},
+				AtMostOnce: true,
+				Read:       func(m *trace.Message, _ any) { m.Size += test.size },
+			}
+			withNetwork(t, config, func(w *testNetwork) {
+				w.Link(0, 1).Hold()
+				w.After(time.Second, func() {
+					w.node(1).Halt()
+					if test.replace {
+						w.Replace(1)
+					}
+					w.boot(1)
+					w.Link(0, 1).Release()
+				})
+
+				_, ok, _ := w.ping(1)
+				require.Equal(t, test.handled > 0, ok)
+				require.Equal(t, test.handled, w.server(1).pinged())
+
+				_, ok, _ = w.ping(2)
+				require.True(t, ok, "a new request arrives")
 			})
 		})
 	}

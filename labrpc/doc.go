@@ -5,6 +5,9 @@
 // released. Large messages take time, see [Network.SetBandwidth]. An RPC ([raftiface.Peer.Call]) is two messages: the
 // request on one link, and the reply on the opposite one. A datagram ([raftiface.Peer.Send]) is one message.
 //
+// A delayed request or datagram can reach a replica that has restarted since it was sent. A reply reaches only the node
+// that made the call, and a request of more than 4 KB only the node that it was sent to.
+//
 // # One seed, one trace
 //
 // In a [testing/synctest] bubble, the same seed gives the same events. For this, the network

@@ -12,7 +12,7 @@ import (
 // A datagram is a message in flight on one link.
 type datagram struct {
 	sender    *Node
-	target    *Node // the only node that may receive it; nil for a datagram, which any instance may receive
+	target    *Node // the only node that may receive it; nil if any instance may receive it
 	from, to  int
 	content   payload.Payload
 	info      *trace.Message
@@ -247,7 +247,11 @@ func (n *Network) call(request *datagram) (answer *payload.Payload) {
 func (n *Network) startCall(c *call, request *datagram) (giveUp *task) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	request.target = n.nodes[request.to]
+	// A transport with a queue or with retries brings a delayed request to the receiver's next instance. A long
+	// transfer breaks off instead, and it is the caller who must repeat it.
+	if request.needsQueue() {
+		request.target = n.nodes[request.to]
+	}
 	n.sendLocked(request)
 	return n.schedule.after(callLimit, request.info.ID, func() { n.finish(c, nil) })
 }

@@ -86,6 +86,7 @@ type Network struct {
 	failWithin  time.Duration
 	busyUntil   time.Duration          // see BusyUntil
 	leastDelay  time.Duration          // see SetMinDelay
+	replacedAt  []time.Duration        // by replica; see Replace
 	occurrences map[digest.Hash]uint64 // how often a content was sent on a link
 }
 
@@ -104,6 +105,7 @@ func New(config Config) *Network {
 		schedule:    newSchedule(),
 		deferred:    make([]bool, config.Replicas),
 		messages:    make([]int, config.Replicas),
+		replacedAt:  make([]time.Duration, config.Replicas),
 		failWithin:  defaultFailWithin,
 		occurrences: map[digest.Hash]uint64{},
 	}

@@ -42,6 +42,14 @@ func (n *Network) Boot(replica int) *Node {
 	return node
 }
 
+// Replace says that a replica which is down will come back as another machine. Requests and datagrams that were sent to
+// it so far are lost, whereas they can still arrive after an ordinary restart.
+func (n *Network) Replace(replica int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.replacedAt[replica] = n.Now()
+}
+
 // Serve sets the receivers whose methods answer calls. A method of a type T is called
 // "T.Method". It must be exported, take arguments (or a pointer to them) and a pointer to
 // the reply, and return nothing or an error. The method for a datagram takes only a pointer
@@ -94,6 +102,9 @@ func (node *Node) acceptsLocked(d *datagram) bool {
 	}
 	if s := d.stream; s != nil && s.target != nil {
 		return s.target == node
+	}
+	if d.stream == nil && d.sent < node.net.replacedAt[node.replica] {
+		return false
 	}
 	return d.isReply() || d.arrive != nil || node.methods != nil
 }

@@ -142,10 +142,11 @@ type Peer interface {
 	// Call sends a request to the named method ("Raft.AppendEntries"), waits for
 	// the reply and stores it in reply, which is a pointer. It returns false if no
 	// reply arrives: the request or the reply was lost, one of the two replicas
-	// crashed or restarted, or the handler returned an error. It always returns
+	// crashed, or the handler returned an error. It always returns
 	// within a few seconds. The request may have been handled even if Call returns
 	// false. It may also be handled twice, unless [Implementation.CallsAtMostOnce] is
-	// set. The receiver gets copies of args and reply.
+	// set. Either way, a delayed request may arrive after the receiver has restarted.
+	// The receiver gets copies of args and reply.
 	Call(svcMeth string, args, reply any) bool
 
 	// Send sends a datagram to the named method and returns at once. The datagram

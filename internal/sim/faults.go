@@ -198,6 +198,7 @@ func (s *Sim) Wipe(nodes ...int) {
 		s.CountFault()
 		s.nodes[i].wiped = true
 		s.nodes[i].storage.wipe()
+		s.net.Replace(i) // No Raft could keep an old request from getting a second vote.
 		s.Record(trace.Wiped, i, trace.Event{})
 	}
 }
