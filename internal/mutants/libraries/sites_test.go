@@ -13,42 +13,74 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A mutant replaces a range of bytes in one file of a library.
+// A mutant is a small change to one expression or statement of a library.
 type mutant struct {
+	id       int // its number in the sample, or 0 if it is not in the sample
 	file     string
 	line     int
-	offset   int // of old in the file
-	old, new string
+	function string
+	change   string // says what the mutant does
+	excerpt  string // the lines around it
+
+	// The mutant wraps the bytes from start to end in prefix and suffix. The prefix is a format for the ID.
+	start, end     int
+	prefix, suffix string
+	// operator, if not "", is the comparison at operatorOffset, which becomes an argument of the wrapper.
+	operator       string
+	operatorOffset int
 }
 
-func (m mutant) String() string {
-	return fmt.Sprintf("%s:%d: %s", m.file, m.line, strings.Join(strings.Fields(m.old+" → "+m.new), " "))
+func (m *mutant) String() string {
+	return fmt.Sprintf("#%d %s:%d in %s: %s", m.id, m.file, m.line, m.function, m.change)
 }
 
-// apply returns the source of the file with the mutant.
-func (m mutant) apply(source string) string {
-	return source[:m.offset] + m.new + source[m.offset+len(m.old):]
+// instrument returns a source in which each of the mutants can be switched on. They must be in the order of
+// [mutantsOf].
+func instrument(source string, mutants []*mutant) string {
+	inserted := map[int]string{} // before the byte at each offset
+	for _, m := range mutants {
+		inserted[m.start] += fmt.Sprintf(m.prefix, m.id)
+		inserted[m.end] = m.suffix + inserted[m.end]
+		if m.operator != "" {
+			inserted[m.operatorOffset] += `, "`
+			inserted[m.operatorOffset+len(m.operator)] += `",`
+		}
+	}
+
+	var result strings.Builder
+	for offset := range len(source) {
+		result.WriteString(inserted[offset])
+		result.WriteByte(source[offset])
+	}
+	return result.String()
 }
 
 // diagnostic matches statements that only log, measure or assert. No client can tell whether they ran, so neither they
 // nor their conditions get mutants.
-var diagnostic = regexp.MustCompile(`^(defer )?([\w.]*[lL]ogger(\(\))?\.|metrics\.|trace[A-Z]|assert|panic\()`)
+var diagnostic = regexp.MustCompile(
+	`^(defer )?([\w.]*([lL]ogger(\(\))?\.|[sS]aturation\.|Stats\(|\.observe\()|metrics\.|trace[A-Z]|assert|panic\()`)
+
+// formatter matches the names of functions that only produce text or metrics.
+var formatter = regexp.MustCompile(`^(String|Describe.*|.*Stats)$`)
+
+// locking matches calls on a mutex. Without one half of such a pair, any test fails, which would inflate the score.
+var locking = regexp.MustCompile(`\.R?(Lock|Unlock)\(\)$`)
 
 // otherBoundary maps a comparison to the one that differs only for equal operands.
 var otherBoundary = map[token.Token]token.Token{
 	token.LSS: token.LEQ, token.LEQ: token.LSS, token.GTR: token.GEQ, token.GEQ: token.GTR,
 }
 
-// mutantsOf returns all mutants of a Go file. Each keeps the code that it disables, so that no variable or import
-// becomes unused and the mutant still compiles.
-func mutantsOf(name, source string) ([]mutant, error) {
-	m := &mutator{positions: token.NewFileSet(), source: source}
+// mutantsOf returns all mutants of a Go file. A mutant comes before those that it encloses.
+func mutantsOf(name, source string) ([]*mutant, error) {
+	m := &mutator{positions: token.NewFileSet(), source: source, lines: strings.Split(source, "\n")}
 	file, err := parser.ParseFile(m.positions, name, source, parser.SkipObjectResolution)
 	if err != nil {
 		return nil, err
 	}
 	for _, decl := range file.Decls {
-		if function, ok := decl.(*ast.FuncDecl); ok && function.Name.Name != "String" {
+		if function, ok := decl.(*ast.FuncDecl); ok && !formatter.MatchString(function.Name.Name) {
+			m.function = function.Name.Name
 			ast.Inspect(function, m.visit)
 		}
 	}
@@ -59,19 +91,41 @@ func mutantsOf(name, source string) ([]mutant, error) {
 type mutator struct {
 	positions *token.FileSet
 	source    string
-	mutants   []mutant
+	lines     []string // of the source
+	function  string   // the one that is being visited
+	mutants   []*mutant
 }
+
+func (m *mutator) offset(pos token.Pos) int { return m.positions.Position(pos).Offset }
 
 func (m *mutator) text(node ast.Node) string {
-	return m.source[m.positions.Position(node.Pos()).Offset:m.positions.Position(node.End()).Offset]
+	return m.source[m.offset(node.Pos()):m.offset(node.End())]
 }
 
-// replace adds the mutant that has another text in place of a node.
-func (m *mutator) replace(node ast.Node, text string) {
+// wrap adds and returns a mutant of a node. The effect describes what the node becomes.
+func (m *mutator) wrap(node ast.Node, prefix, suffix, effect string) *mutant {
 	at := m.positions.Position(node.Pos())
-	m.mutants = append(m.mutants, mutant{
-		file: at.Filename, line: at.Line, offset: at.Offset, old: m.text(node), new: text,
-	})
+	added := &mutant{
+		file: at.Filename, line: at.Line, function: m.function, excerpt: m.excerpt(at.Line),
+		change: fmt.Sprintf("%.120s → %s", oneLine(m.text(node)), effect),
+		start:  at.Offset, end: m.offset(node.End()), prefix: prefix, suffix: suffix,
+	}
+	m.mutants = append(m.mutants, added)
+	return added
+}
+
+// excerpt returns a marked line with its neighbors.
+func (m *mutator) excerpt(line int) string {
+	const context = 5
+	var shown []string
+	for n := max(1, line-context); n <= min(len(m.lines), line+context); n++ {
+		mark := " "
+		if n == line {
+			mark = ">"
+		}
+		shown = append(shown, fmt.Sprintf("    %s %4d %s", mark, n, strings.ReplaceAll(m.lines[n-1], "\t", "  ")))
+	}
+	return strings.Join(shown, "\n")
 }
 
 func (m *mutator) hasEffect(statement ast.Stmt) bool {
@@ -108,23 +162,19 @@ func (m *mutator) skipEach(statements []ast.Stmt) {
 		canSkip := false
 		switch statement := statement.(type) {
 		case *ast.ExprStmt, *ast.IncDecStmt:
-			canSkip = true
+			canSkip = !locking.MatchString(m.text(statement))
 		case *ast.AssignStmt:
 			canSkip = statement.Tok != token.DEFINE
 		}
 		if canSkip && m.hasEffect(statement) {
-			m.replace(statement, "if false { "+m.text(statement)+" }")
+			m.wrap(statement, "if !mutation.On(%d) { ", " }", "skipped")
 		}
 	}
 }
 
 // force adds the mutant in which a condition is still evaluated, but always has the given value.
 func (m *mutator) force(condition ast.Expr, value bool) {
-	if value {
-		m.replace(condition, "("+m.text(condition)+" || true)")
-	} else {
-		m.replace(condition, "(("+m.text(condition)+") && false)")
-	}
+	m.wrap(condition, "mutation.Choose(%d, ", fmt.Sprintf(", %t)", value), fmt.Sprint(value))
 }
 
 // changeOperator adds the mutants that ignore one side of && or ||, or that are off by one.
@@ -136,10 +186,12 @@ func (m *mutator) changeOperator(e *ast.BinaryExpr) {
 		m.force(e.Y, neutral)
 	case token.ADD, token.SUB:
 		if m.text(e.Y) == "1" {
-			m.replace(e, m.text(e.X))
+			m.wrap(e, "mutation.Shift(%d, ", fmt.Sprintf(", -(%v1))", e.Op), m.text(e.X))
 		}
 	case token.LSS, token.LEQ, token.GTR, token.GEQ:
-		m.replace(e, fmt.Sprintf("%s %v %s", m.text(e.X), otherBoundary[e.Op], m.text(e.Y)))
+		added := m.wrap(e, "mutation.Compare(%d, ", ")", otherBoundary[e.Op].String())
+		added.operator = e.Op.String()
+		added.operatorOffset = m.offset(e.OpPos)
 	}
 }
 
@@ -147,22 +199,23 @@ func TestMutantsOf(t *testing.T) {
 	const source = `package p
 func f() {
 	if a < b && c { n = n + 1 }
+	r.mu.Lock()
 	if d { r.logger.Info(n + 1) }
 }`
 	mutants, err := mutantsOf("p.go", source)
 	require.NoError(t, err)
 
-	var lines []string
-	for _, m := range mutants {
-		lines = append(lines, strings.TrimSpace(strings.Split(m.apply(source), "\n")[m.line-1]))
+	var changes []string
+	for i, m := range mutants {
+		m.id = i + 1
+		changes = append(changes, m.change)
 	}
 	require.Equal(t, []string{
-		"if (a < b && c || true) { n = n + 1 }",
-		"if ((a < b && c) && false) { n = n + 1 }",
-		"if (a < b || true) && c { n = n + 1 }",
-		"if a < b && (c || true) { n = n + 1 }",
-		"if a <= b && c { n = n + 1 }",
-		"if a < b && c { if false { n = n + 1 } }",
-		"if a < b && c { n = n }",
-	}, lines)
+		"a < b && c → true", "a < b && c → false", "a < b → true", "c → true", "a < b → <=",
+		"n = n + 1 → skipped", "n + 1 → n",
+	}, changes)
+
+	require.Contains(t, strings.ReplaceAll(instrument(source, mutants), "mutation.", ""),
+		`if Choose(1, Choose(2, Choose(3, Compare(5, a , "<", b), true) && Choose(4, c, true), false), true) `+
+			`{ if !On(6) { n = Shift(7, n + 1, -(+1)) } }`)
 }

@@ -1,0 +1,102 @@
+// Package mutation switches mutants on at run time, so that one build of a library has all of them. It is copied into
+// the mutated library, and therefore imports only the standard library.
+//
+// It also records which mutants a run triggers. A mutant is triggered when its code runs and would do something else
+// than the original, whether or not it is on. A deterministic run that does not trigger a mutant cannot kill it.
+package mutation
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+)
+
+const (
+	// OnVar is the environment variable with the IDs of the mutants that are on, separated by spaces.
+	OnVar = "RAFTCHECK_MUTANTS"
+	// LogVar is the environment variable with the path of a file, which gets the ID of each triggered mutant. It is for
+	// tests that cannot call [TakeTriggered].
+	LogVar = "RAFTCHECK_MUTANTS_LOG"
+
+	maxID = 1 << 13
+)
+
+// There is no mutex, because the simulator delays goroutines that take one.
+var (
+	isOn        [maxID]bool // constant after init
+	isTriggered [maxID]atomic.Bool
+	logPath     = os.Getenv(LogVar)
+)
+
+func init() {
+	for _, id := range ParseIDs(os.Getenv(OnVar)) {
+		isOn[id] = true
+	}
+}
+
+// ParseIDs parses numbers that are separated by white space. It panics at any other text.
+func ParseIDs(text string) (ids []int) {
+	for _, field := range strings.Fields(text) {
+		id, err := strconv.Atoi(field)
+		if err != nil {
+			panic(err)
+		}
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// On triggers a mutant, and reports whether it is on.
+func On(id int) bool {
+	wasTriggered := isTriggered[id].Swap(true)
+	if !wasTriggered && logPath != "" {
+		appendToLog(id)
+	}
+	return isOn[id]
+}
+
+func appendToLog(id int) {
+	file, err := os.OpenFile(logPath, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		panic(err)
+	}
+	defer file.Close()
+	if _, err := fmt.Fprintln(file, id); err != nil {
+		panic(err)
+	}
+}
+
+// TakeTriggered returns the mutants that were triggered since its previous call.
+func TakeTriggered() (ids []int) {
+	for id := range isTriggered {
+		if isTriggered[id].Swap(false) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// Choose returns the mutated value if the mutant is on, and otherwise the original.
+func Choose[T comparable](id int, original, mutated T) T {
+	if original != mutated && On(id) {
+		return mutated
+	}
+	return original
+}
+
+// Shift returns a value, to which the mutant adds delta.
+func Shift[T ~int | ~int32 | ~int64 | ~uint | ~uint32 | ~uint64](id int, value T, delta int) T {
+	return Choose(id, value, value+T(delta))
+}
+
+// Compare applies one of the operators <, <=, > and >=. The mutant has the opposite result for equal operands.
+func Compare[T cmp.Ordered](id int, x T, operator string, y T) bool {
+	if x == y {
+		allowsEqual := strings.HasSuffix(operator, "=")
+		return Choose(id, allowsEqual, !allowsEqual)
+	}
+	return (x < y) == strings.HasPrefix(operator, "<")
+}
