@@ -5,8 +5,8 @@ import "fmt"
 // A MessageKind is the kind of a message between replicas.
 type MessageKind int
 
-// These are the messages of Figures 2 and 13. All others, such as pre-votes, are
-// MessageOther. The suites do not check what those say.
+// These are the messages of Figures 2 and 13, and pre-votes (thesis, section 9.6). All
+// others, such as TimeoutNow, are MessageOther. The suites do not check what those say.
 const (
 	MessageOther MessageKind = iota
 	MessageRequestVote
@@ -15,6 +15,8 @@ const (
 	MessageAppendEntriesReply
 	MessageInstallSnapshot
 	MessageInstallSnapshotReply
+	MessagePreVote
+	MessagePreVoteReply
 )
 
 // An EntryID identifies a log entry (§5.3). The zero value stands for the position
@@ -28,7 +30,8 @@ func (e EntryID) String() string { return fmt.Sprintf("index %d of term %d", e.I
 // [Options.Translate].
 type Message struct {
 	Kind MessageKind
-	// Term is the sender's term as given in the message.
+	// Term is the sender's term as given in the message. In a pre-vote and its reply, it
+	// may also be the term of the proposed election.
 	Term int
 	// Last is the last entry of a candidate's log or of a snapshot.
 	Last EntryID

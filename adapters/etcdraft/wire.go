@@ -112,7 +112,7 @@ func (r *Raft) startFrom(s *raftpb.Snapshot) {
 
 // translate returns the meaning of the library's messages in the paper's terms. In the library,
 // replies are separate messages, which do not refer to a request. Heartbeats have no index in the
-// log. The rules for messages do not apply to pre-votes, transfers, and the heartbeats before a
+// log. The rules for messages do not apply to transfers and the heartbeats before a
 // read.
 func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok bool) {
 	if _, isEmpty := content.(*Received); isEmpty { // the answer to a snapshot follows in a message of its own
@@ -137,6 +137,10 @@ func meaningOf(m *raftpb.Message) raftiface.Message {
 		meaning.Kind, meaning.Last = raftiface.MessageRequestVote, place
 	case raftpb.MsgVoteResp:
 		meaning.Kind = raftiface.MessageRequestVoteReply
+	case raftpb.MsgPreVote:
+		meaning.Kind, meaning.Last = raftiface.MessagePreVote, place
+	case raftpb.MsgPreVoteResp:
+		meaning.Kind = raftiface.MessagePreVoteReply
 	case raftpb.MsgHeartbeat:
 		meaning.Kind, meaning.Commit = raftiface.MessageAppendEntries, int(m.GetCommit())
 	case raftpb.MsgApp:

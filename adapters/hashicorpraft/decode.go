@@ -117,6 +117,8 @@ func (p *packet) meaning(kind byte) raftiface.Message {
 		}
 	case requestVoteRPC:
 		m.Kind, m.Last = raftiface.MessageRequestVote, last
+	case preVoteRPC:
+		m.Kind, m.Last = raftiface.MessagePreVote, last
 	case installSnapshotRPC:
 		m.Kind, m.Last = raftiface.MessageInstallSnapshot, last
 	}

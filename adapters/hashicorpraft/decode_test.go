@@ -121,7 +121,7 @@ func TestDecodeReadsTheBytesOfTheTransport(t *testing.T) {
 		dialer := decodeBytes(DecodeAfter(prefix...), true, requests, replies)
 		require.NoError(t, dialer.err)
 		require.Equal(t, []raftiface.Message{
-			{Term: 3, Commit: -1},
+			{Kind: raftiface.MessagePreVote, Term: 3, Commit: -1},
 			{Kind: raftiface.MessageRequestVote, Term: 3, Last: id{Index: 8, Term: 2}, Commit: -1},
 			{
 				Kind: raftiface.MessageAppendEntries, Term: 3, Prev: id{Index: 7, Term: 2}, Commit: 6,
@@ -135,7 +135,7 @@ func TestDecodeReadsTheBytesOfTheTransport(t *testing.T) {
 		acceptor := decodeBytes(DecodeAfter(prefix...), false, replies, requests)
 		require.NoError(t, acceptor.err)
 		require.Equal(t, []raftiface.Message{
-			{Term: 3, Yes: true, Commit: -1},
+			{Kind: raftiface.MessagePreVoteReply, Term: 3, Yes: true, Commit: -1},
 			{Kind: raftiface.MessageRequestVoteReply, Term: 3, Yes: true, Commit: -1},
 			{Kind: raftiface.MessageAppendEntriesReply, Term: 3, Yes: true, Commit: -1},
 			{Term: 3, Commit: -1},

@@ -13,8 +13,10 @@ import (
 
 // A hint is what the name of a method, of a type or of a constant says about the kind of a message.
 type hint struct {
-	// kind is the kind of the request. It is MessageOther for pre-votes and for TimeoutNow (thesis, section 3.10).
+	// kind is the kind of the request. It is MessageOther for TimeoutNow (thesis, section 3.10).
 	kind raftiface.MessageKind
+	// preVote means that the vote is only a pre-vote. The kind is then MessageRequestVote, which has the same fields.
+	preVote bool
 	// known means that the name contains a kind, as in HandleVoteFromPeer.
 	known bool
 	// exact means that the name adds only generic words to the kind, as in MsgVote.
@@ -51,7 +53,10 @@ func hintOf(text string) hint {
 	has := func(word string) bool { return strings.Contains(name, word) }
 	_, afterPre, _ := strings.Cut(name, "pre")
 	switch {
-	case strings.Contains(afterPre, "vote") || has("timeoutnow"):
+	case strings.Contains(afterPre, "vote"):
+		h.kind = raftiface.MessageRequestVote
+		h.preVote = true
+	case has("timeoutnow"):
 		h.kind = raftiface.MessageOther
 	case has("snap") || has("install"):
 		h.kind = raftiface.MessageInstallSnapshot
@@ -85,17 +90,30 @@ func hintOfMethod(method string) hint {
 }
 
 // KindOf returns the kind of request that the name of a method suggests. It returns MessageOther for other names.
-func KindOf(method string) raftiface.MessageKind { return hintOfMethod(method).kind }
+func KindOf(method string) raftiface.MessageKind {
+	h := hintOfMethod(method)
+	if h.preVote {
+		return raftiface.MessagePreVote
+	}
+	return h.kind
+}
+
+// IsInPaper reports whether a kind of message is in Figure 2 or 13. Only such a message shows its sender's term,
+// because a pre-vote may carry a term that nobody has entered.
+func IsInPaper(kind raftiface.MessageKind) bool {
+	return kind != raftiface.MessageOther && kind != raftiface.MessagePreVote && kind != raftiface.MessagePreVoteReply
+}
 
 func isRequest(kind raftiface.MessageKind) bool {
 	return kind == raftiface.MessageRequestVote || kind == raftiface.MessageAppendEntries ||
-		kind == raftiface.MessageInstallSnapshot
+		kind == raftiface.MessageInstallSnapshot || kind == raftiface.MessagePreVote
 }
 
 const unknownVote = ", whose kind is unknown (add Vote or PreVote to the name of the method)"
 
 // findKind returns the kind of a request or datagram, or the reason why it is unknown. A field such as Type decides
 // first. A name that says nothing but a kind follows, then the fields, and then a word in a longer name.
+// For a pre-vote, findKind returns the kind of a vote and sets b.preVote.
 func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string) {
 	if method.mayBePreVote && !b.tag.IsValid() && b.has(lastLogIndex, lastLogTerm) {
 		return 0, unknownVote
@@ -105,6 +123,7 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 	if named := hintOf(b.Type().Name()); !h.known && named.exact {
 		h = named
 	}
+	b.preVote = b.preVote || h.preVote && !b.tag.IsValid()
 	if byFields, ok := b.kindByFields(method); ok && !h.exact {
 		h.kind = byFields
 		h.known = true
@@ -114,9 +133,10 @@ func (b *body) findKind(method hint) (kind raftiface.MessageKind, reason string)
 		advice := " (rename " + b.tagName + " if it means something else)"
 		text, isText := textOf(b.tag)
 		tag := hintOf(text)
-		fitsMethod := !method.known || method.kind == tag.kind || tag.kind == raftiface.MessageOther
+		fitsMethod := !method.known || method.kind == tag.kind || tag.kind == raftiface.MessageOther || tag.preVote
 		if tag.exact && fitsMethod {
 			b.recordGuess(b.tagName + " as the kind of the message")
+			b.preVote = b.preVote || tag.preVote
 			return tag.messageKind(), ""
 		}
 
@@ -163,7 +183,8 @@ func (b *body) kindByFields(method hint) (kind raftiface.MessageKind, ok bool) {
 	case b.has(lastLogIndex, lastLogTerm) && !b.has(leaderCommit):
 		// A pre-vote has the same fields, so a name must tell the two apart.
 		named := hintOf(b.Type().Name())
-		isVote := named.kind == raftiface.MessageRequestVote && method.kind != raftiface.MessageAppendEntries
+		isVote := named.kind == raftiface.MessageRequestVote && !named.preVote &&
+			method.kind != raftiface.MessageAppendEntries
 		return raftiface.MessageRequestVote, isVote || method.election && !named.known
 	}
 	return 0, false

@@ -15,7 +15,7 @@ type body struct {
 
 	tag             reflect.Value // the field with the message kind, such as Type; invalid if there is none
 	tagName         string        // the name of that field
-	preVote         bool          // a field marks the message as a pre-vote
+	preVote         bool          // a field or a name marks the message as a pre-vote
 	depth           int           // the number of structs around the body
 	hasOuterPayload bool          // one of those structs has fields that may contain entries
 
@@ -99,17 +99,18 @@ func readRequest(method string, content any) reading {
 	h := hintOfMethod(method)
 	b := findBody(content)
 	switch {
-	case h.known && h.kind == raftiface.MessageOther:
+	case h.known && h.kind == raftiface.MessageOther, h.preVote && !b.IsValid():
 		return b.read(raftiface.MessageOther)
 	case !b.IsValid() && h.known:
 		return unread(b.describeMissing(h.kind))
 	case !b.IsValid():
 		return unread(" without Term")
-	case b.preVote:
-		return b.read(raftiface.MessageOther)
 	}
 
 	kind, reason := b.findKind(h)
+	if b.preVote || h.preVote {
+		return b.readPreVote(kind)
+	}
 	if reason != "" {
 		return unread(reason)
 	}
@@ -132,7 +133,29 @@ func readReply(content any, kind raftiface.MessageKind) reading {
 		return reading{ok: true} // the answer is a message of its own
 	}
 	b := findBody(content)
+	switch {
+	case kind == raftiface.MessagePreVoteReply:
+		return b.readPreVote(raftiface.MessageRequestVoteReply)
+	case b.preVote && b.IsValid():
+		return b.read(raftiface.MessageOther)
+	}
 	return b.read(kind)
+}
+
+// readPreVote reads a pre-vote or its reply, which has the fields of the given kind of vote. If it lacks them, it
+// counts as MessageOther and not as unread, because no rule of the paper depends on it.
+func (b *body) readPreVote(like raftiface.MessageKind) reading {
+	r := b.read(like)
+	switch {
+	case r.ok && like == raftiface.MessageRequestVote && !b.hasNoLog():
+		r.Kind = raftiface.MessagePreVote
+	case r.ok && like == raftiface.MessageRequestVoteReply:
+		r.Kind = raftiface.MessagePreVoteReply
+	default:
+		b.guessed = nil
+		return b.read(raftiface.MessageOther)
+	}
+	return r
 }
 
 // read reads the fields that a kind of message has.
@@ -145,8 +168,7 @@ func (b *body) read(kind raftiface.MessageKind) reading {
 	m := raftiface.Message{Kind: kind, Term: senderTerm, Commit: unknownCommit}
 	var reason string
 	switch {
-	case kind == raftiface.MessageOther || b.preVote:
-		m.Kind = raftiface.MessageOther
+	case kind == raftiface.MessageOther:
 	case !isNumber:
 		reason = b.describeMissing(kind)
 	case b.isUnion && b.terms > 1:

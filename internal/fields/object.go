@@ -26,6 +26,10 @@ func ReadObject(body map[string]any) (m raftiface.Message, ok bool) {
 	// such fields could pass for a heartbeat, or for that of a Raft without a log.
 	b.hasOuterPayload = mayHideEntries(named)
 	b.depth = 1
+	if h.preVote || b.preVote {
+		r := b.readPreVote(h.messageKind())
+		return r.Message, r.ok
+	}
 	r := b.readDatagram(h.messageKind())
 	return r.Message, r.ok
 }

@@ -146,11 +146,13 @@ func TestRead(t *testing.T) {
 		{"a pre-vote by a field", "Raft.RequestVote", struct {
 			Term, LastLogIndex, LastLogTerm int
 			PreVote                         bool
-		}{3, 7, 2, true}, message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
+		}{3, 7, 2, true}, wantPreVote},
+		{"a pre-vote without a log", "Raft.PreVote", struct{ Term, CandidateID int }{3, 1}, wantOther},
+		{"a pre-vote with other fields", "Raft.PreVote", struct{ Term, A, B int }{3, 7, 2}, wantOther},
 		{"a pre-vote by its name", "Raft.PreRequestVote", struct{ Term, LastLogIndex, LastLogTerm int }{3, 7, 2},
-			message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
+			wantPreVote},
 		{"a pre-vote by another name", "Raft.RequestPreVote", struct{ Term, LastLogIndex, LastLogTerm int }{3, 7, 2},
-			message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})},
+			wantPreVote},
 		{"AppendEntries sent to RequestVote",
 			"Raft.RequestVote", struct{ Term, PrevLogIndex, PrevLogTerm int }{3, 7, 2}, nil},
 		{"a request to begin an election", "Raft.TimeoutNow", struct{ Term, LeaderID int }{3, 1},

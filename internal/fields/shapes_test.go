@@ -86,9 +86,10 @@ var (
 
 	wantAppend = message(raftiface.MessageAppendEntries, 3,
 		raftiface.Message{Prev: entry(4, 2), Entries: []raftiface.EntryID{entry(5, 3)}, Commit: 4})
-	wantGrant = message(raftiface.MessageRequestVoteReply, 3, raftiface.Message{Yes: true, Commit: -1})
-	wantAck   = message(raftiface.MessageAppendEntriesReply, 3, raftiface.Message{Yes: true, Match: 5, Commit: -1})
-	wantOther = message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})
+	wantGrant   = message(raftiface.MessageRequestVoteReply, 3, raftiface.Message{Yes: true, Commit: -1})
+	wantAck     = message(raftiface.MessageAppendEntriesReply, 3, raftiface.Message{Yes: true, Match: 5, Commit: -1})
+	wantPreVote = message(raftiface.MessagePreVote, 3, raftiface.Message{Last: entry(7, 2), Commit: -1})
+	wantOther   = message(raftiface.MessageOther, 3, raftiface.Message{Commit: -1})
 )
 
 // A shape is a request or datagram. If want is nil, it must stay unread, and Unread must contain reason.
@@ -135,8 +136,8 @@ func TestOneStructForAllKinds(t *testing.T) {
 		{"a vote", step, filled(msgVoteResp), wantGrant, ""},
 		{"an acknowledgement", step, filled(msgAppResp), wantAck, ""},
 		{"a snapshot", step, filled(msgSnap), snapshot, ""},
-		{"a pre-vote", step, filled(msgPreVote), wantOther, ""},
-		{"a pre-vote to the method for votes", "Raft.RequestVote", filled("PreVote"), wantOther, ""},
+		{"a pre-vote", step, filled(msgPreVote), wantPreVote, ""},
+		{"a pre-vote to the method for votes", "Raft.RequestVote", filled("PreVote"), wantPreVote, ""},
 		{"a proposal", step, filled(msgProp), nil, `whose Type "MsgProp" does not show its kind`},
 		{"a kind that contains another", step, filled("SnapshotStatus"), nil, "does not show its kind"},
 		{"a kind that contradicts the method", "Raft.RequestVote", filled(msgApp), nil, "does not show its kind"},
@@ -189,7 +190,7 @@ func TestNestedMessages(t *testing.T) {
 		{"a pre-vote around the body", "Raft.RequestVote", struct {
 			PreVote bool
 			Args    voteArgs
-		}{true, voteArgs{3, 7, 2}}, wantOther, ""},
+		}{true, voteArgs{3, 7, 2}}, wantPreVote, ""},
 		{"pointers to numbers",
 			"Raft.RequestVote", struct{ Term, LastLogIndex, LastLogTerm *uint64 }{Term: new(uint64(3))},
 			message(raftiface.MessageRequestVote, 3, raftiface.Message{Commit: -1}), ""},

@@ -184,6 +184,7 @@ var methods = map[raftiface.MessageKind]string{
 	raftiface.MessageRequestVote:     "RequestVote",
 	raftiface.MessageAppendEntries:   "AppendEntries",
 	raftiface.MessageInstallSnapshot: "InstallSnapshot",
+	raftiface.MessagePreVote:         "PreVote",
 }
 
 // report implements [programiface.Wire.Report].

@@ -12,7 +12,7 @@ type activity struct {
 	lastElection     election
 	previousElection election // the one before lastElection
 
-	hasSentPreVote bool // the replica has sent a request that is not in Figure 2, presumably a pre-vote
+	hasSentPreVote bool // the replica has sent a request of kind MessageOther, presumably a pre-vote
 	// requestedAt is when it last sent a message that is not the reply to a call.
 	requestedAt time.Duration
 	// longestLog is the highest index at which it may ever have stored an entry. Snapshots do not count.

@@ -196,6 +196,7 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 			sender.hasSentPreVote = true
 		}
 	}
+	m.recordSentPreVote(e)
 	if !m.isCheckable(e) || c.readability.doubts(e.Message) {
 		return nil
 	}

@@ -9,8 +9,8 @@
 //   - checker.go finds the first message that violates a protocol invariant, called a rule in the code. That message
 //     often precedes the visible damage, such as a lost entry, by seconds. rules.go lists the rules, and
 //     electionrules.go and logrules.go implement them and say why each holds for every correct Raft.
-//   - features.go checks declared features, heartbeats.go finds silent leaders, causality.go finds data that bypassed
-//     the network, and efficiency.go issues performance warnings.
+//   - features.go and prevotes.go check declared features, heartbeats.go finds silent leaders, causality.go finds data
+//     that bypassed the network, and efficiency.go issues performance warnings.
 //
 // # The model
 //

@@ -3,6 +3,7 @@ package rules
 import (
 	"slices"
 
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -27,7 +28,7 @@ func changedTermsConcurrently(v *failureTrace) bool {
 	replica := m.Event.From
 	fellBackTo := func(term int) bool {
 		// Unlike Term Monotonicity, other rules do not imply that the replica has been in a later term.
-		isLater := func(x *exchange) bool { return x.Kind != raftiface.MessageOther && x.Term > term }
+		isLater := func(x *exchange) bool { return fields.IsInPaper(x.Kind) && x.Term > term }
 		wasLater := m.Rule == TermMonotonicity || slices.ContainsFunc(v.receivedBy(replica), isLater)
 		return wasLater && v.racedWithLaterTerm(replica, term)
 	}
@@ -68,7 +69,7 @@ func (v *failureTrace) racedWithLaterTerm(replica, term int) bool {
 	// Requests that arrive when the replica is already in a later term are simply stale. So are datagrams as far as the
 	// trace can tell, because it does not show how long their handlers take.
 	timely := filter(v.receivedBy(replica), func(x *exchange) bool {
-		return x.Kind != raftiface.MessageOther && x.ownTerm <= term && v.hasReplies
+		return fields.IsInPaper(x.Kind) && x.ownTerm <= term && v.hasReplies
 	})
 	earlier := filter(timely, func(x *exchange) bool { return x.Term == term && x.end > x.begin })
 	later := filter(timely, func(x *exchange) bool { return x.Term > term })
@@ -178,7 +179,7 @@ func candidateGotSnapshot(v *failureTrace) bool {
 func retriesWithoutPreVote(v *failureTrace) bool {
 	for replica := range v.Replicas {
 		sent := v.sentBy(replica)
-		preVote := latest(sent, func(x *exchange) bool { return x.Kind == raftiface.MessageOther })
+		preVote := latest(sent, func(x *exchange) bool { return !fields.IsInPaper(x.Kind) })
 		if preVote == nil || v.Rules.isolatedTerms[replica] < isolatedElectionLimit {
 			continue
 		}

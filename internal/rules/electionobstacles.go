@@ -42,7 +42,9 @@ func (o *obstacles) findShortLeaderships() {
 
 // findElections describes the last elections of a cluster without a leader.
 func (o *obstacles) findElections() {
-	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool { return r.lastElection.term > 0 })
+	readable := slices.ContainsFunc(o.replicas, func(r *replica) bool {
+		return r.lastElection.term > 0 || r.lastPreVote != nil
+	})
 	if !readable || o.votesUnread || slices.ContainsFunc(o.current.Members(), o.leads) {
 		return
 	}
@@ -97,7 +99,7 @@ func (o *obstacles) findElection(voter int) {
 		}
 	}
 
-	if r.lastElection.term == 0 && r.hasSentPreVote {
+	if r.lastElection.term == 0 && r.hasSentPreVote && r.lastPreVote == nil {
 		fact += ", but has sent pre-votes"
 	}
 	if isOutdated {
@@ -118,6 +120,9 @@ func (o *obstacles) describeIdleVoter(voter int, last election) (fact string, ti
 
 	r := o.replicas[voter]
 	recent := o.Now - o.ElectionTimeout/2
+	if r.lastPreVote != nil && r.lastPreVote.At > recent {
+		return fact + o.describePreVotes(voter, recent), blame{} // Its timer works.
+	}
 	if r.validRequestAt > recent || r.hasVotedSince(recent) {
 		return fact, blame{} // The voter was right to restart its timer.
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -149,7 +150,7 @@ func termShownBy(e trace.Event) int {
 	switch {
 	case e.Kind == trace.Shown:
 		return e.Term
-	case e.Kind == trace.Sent && e.Message.Raft != nil && e.Message.Raft.Kind != raftiface.MessageOther:
+	case e.Kind == trace.Sent && e.Message.Raft != nil && fields.IsInPaper(e.Message.Raft.Kind):
 		return e.Message.Raft.Term
 	}
 	return 0

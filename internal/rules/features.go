@@ -27,6 +27,9 @@ func (c *Checker) checkFeatures(e trace.Event) string {
 	case trace.Configured:
 		return c.checkOneChange(e)
 	case trace.Sent:
+		if raft := e.Message.Raft; raft != nil && raft.Kind == raftiface.MessagePreVoteReply {
+			return c.checkPreVoteReply(e)
+		}
 		if m := c.models[e.From]; m.isCheckable(e) && !c.readability.doubts(e.Message) {
 			if c.config.Features.Membership {
 				c.progress.add(m.withRequest(e))

@@ -35,6 +35,16 @@ func TestBrokenFeature(t *testing.T) {
 		s.configure(2, voters(0, 1, 2, 3), 0)
 		s.configure(3, voters(0, 1, 2), 0)
 	}
+	// Replica 1 has entry 2, and grants one pre-vote after it has been asked with each of the logs.
+	grant := func(logs ...Entry) func(*script) {
+		return func(s *script) {
+			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+			for _, last := range logs {
+				s.send(2, 1, raftiface.Message{Kind: raftiface.MessagePreVote, Term: 2, Last: last})
+			}
+			s.send(1, 2, raftiface.Message{Kind: raftiface.MessagePreVoteReply, Term: 2, Yes: true})
+		}
+	}
 	for _, c := range []struct {
 		name     string
 		features raftiface.Features
@@ -46,6 +56,13 @@ func TestBrokenFeature(t *testing.T) {
 			for term := 2; term <= 4; term++ {
 				s.add(trace.Shown, 2, -1, nil).Term = term
 			}
+		}},
+		{"a pre-vote for a shorter log", preVote, "grants a pre-vote to replica 2", grant(entry(1, 1))},
+		{"a pre-vote for a shorter log without PreVote", membership, "", grant(entry(1, 1))},
+		{"a pre-vote that may answer another request", preVote, "", grant(entry(2, 1), entry(1, 1))},
+		{"a pre-vote that was requested before the entry arrived", preVote, "", func(s *script) {
+			s.send(2, 1, raftiface.Message{Kind: raftiface.MessagePreVote, Term: 2, Last: entry(1, 1)})
+			grant()(s)
 		}},
 		{"two lonely elections", preVote, "", func(s *script) { campaign(s, 2, 3) }},
 		{"lonely elections without PreVote", membership, "", func(s *script) { campaign(s, 2, 3, 4) }},

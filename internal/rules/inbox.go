@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -55,7 +56,7 @@ func (m *model) recordDelivered(e trace.Event, raft *raftiface.Message) {
 	r := m.replicas[e.To]
 	currentTerm := m.shown[e.To].Term
 	isReply := e.Message.Request != nil
-	hasHigherTerm := raft.Kind != raftiface.MessageOther && raft.Term > currentTerm
+	hasHigherTerm := fields.IsInPaper(raft.Kind) && raft.Term > currentTerm
 	if isReply && hasHigherTerm && r.higherTermReply.term <= currentTerm {
 		r.higherTermReply.term = raft.Term
 		r.higherTermReply.at = e.At
@@ -76,6 +77,10 @@ func (m *model) recordDelivered(e trace.Event, raft *raftiface.Message) {
 		if raft.Yes && raft.Term < r.lastElection.term {
 			r.lastElection.lateAck = raft.Term
 		}
+	case raftiface.MessagePreVote:
+		r.receivePreVote(e.From, raft)
+	case raftiface.MessagePreVoteReply:
+		r.preVoteAnswers[e.From] = preVoteAnswer{at: e.At, granted: raft.Yes}
 	case raftiface.MessageOther:
 		// Any request from the leader that is not in Figure 2 may be a TimeoutNow.
 		if l := m.leaders[r.leaderTerm]; !isReply && l != nil && l.replica == e.From {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -75,6 +76,7 @@ type replica struct {
 	claims
 	inbox
 	activity
+	preVoting
 }
 
 func newReplica(replicas int) *replica {
@@ -86,7 +88,8 @@ func newReplica(replicas int) *replica {
 			votesFor:       map[int][]int{},
 			savesAtReceipt: map[Entry]int{},
 		},
-		activity: activity{lastRequests: map[int]sentMessage{}, peers: make([]peerActivity, replicas)},
+		activity:  activity{lastRequests: map[int]sentMessage{}, peers: make([]peerActivity, replicas)},
+		preVoting: preVoting{preVoteAnswers: make([]preVoteAnswer, replicas)},
 	}
 }
 
@@ -137,7 +140,7 @@ func newModel(shown []State, vars []*instanceVars, members raftiface.Membership)
 // isCheckable reports whether a Sent event carries a message of Figure 2 or 13 from a running replica.
 func (m *model) isCheckable(e trace.Event) bool {
 	raft := e.Message.Raft
-	return raft != nil && raft.Kind != raftiface.MessageOther && !m.replicas[e.From].halted
+	return raft != nil && fields.IsInPaper(raft.Kind) && !m.replicas[e.From].halted
 }
 
 // withRequest returns a message that is sent, with the request that it answers.
@@ -209,6 +212,7 @@ func (m *model) recordCrash(number int, at time.Duration) {
 	r.higherTermReply.term = 0
 	r.hasSentData = false
 	r.requestTerm = 0
+	r.openPreVotes = nil
 
 	maps.DeleteFunc(r.votes, func(term int, given vote) bool {
 		l := m.leaders[term]

@@ -33,7 +33,7 @@ const (
 	allMessages = voting | appending | installing
 )
 
-// partsByKind has no entry for MessageOther.
+// partsByKind has no entry for MessageOther and for pre-votes.
 var partsByKind = map[raftiface.MessageKind]messageParts{
 	raftiface.MessageRequestVote:          voteRequests,
 	raftiface.MessageRequestVoteReply:     voteReplies,
@@ -51,7 +51,7 @@ type readability struct {
 	seen messageParts
 	// unread has the parts that the unread messages may be.
 	unread messageParts
-	// sawOther means that a request or datagram was read as MessageOther.
+	// sawOther means that a request or datagram was read as MessageOther or as a pre-vote.
 	sawOther bool
 	// sawEntries means that an AppendEntries had entries.
 	sawEntries bool
@@ -222,7 +222,7 @@ func (r *readability) add(m *trace.Message) {
 	}
 
 	switch raft.Kind {
-	case raftiface.MessageOther:
+	case raftiface.MessageOther, raftiface.MessagePreVote, raftiface.MessagePreVoteReply:
 		r.sawOther = r.sawOther || !isReply
 	case raftiface.MessageAppendEntries:
 		r.sawEntries = r.sawEntries || len(raft.Entries) > 0

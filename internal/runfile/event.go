@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -104,9 +105,12 @@ func EventOf(e trace.Event) Event {
 	r.Reply = m.Request != nil
 	r.Size = m.Size
 	r.Content = m.Content
-	if m.Raft != nil && m.Raft.Kind != raftiface.MessageOther {
+	if m.Raft == nil {
+		return r
+	}
+	r.Short = summarize(m.Raft)
+	if fields.IsInPaper(m.Raft.Kind) {
 		r.Raft = raftMessageOf(e)
-		r.Short = summarize(m.Raft)
 	}
 	return r
 }
@@ -165,8 +169,12 @@ func summarize(m *raftiface.Message) string {
 		return fmt.Sprintf("snapshot T%d to %s", m.Term, shortEntry(m.Last))
 	case raftiface.MessageInstallSnapshotReply:
 		return fmt.Sprintf("installed T%d", m.Term)
+	case raftiface.MessagePreVote:
+		return fmt.Sprintf("pre-vote? T%d last %s", m.Term, shortEntry(m.Last))
+	case raftiface.MessagePreVoteReply:
+		return fmt.Sprintf("pre-vote %s T%d", answer(m, "granted", "refused"), m.Term)
 	}
-	return "" // such as a pre-vote
+	return ""
 }
 
 func answer(m *raftiface.Message, yes, no string) string {

@@ -221,6 +221,7 @@ func kindOf(from, to int, m *trace.Message) messageKind {
 func isReply(m *trace.Message) bool {
 	replies := []raftiface.MessageKind{
 		raftiface.MessageRequestVoteReply, raftiface.MessageAppendEntriesReply, raftiface.MessageInstallSnapshotReply,
+		raftiface.MessagePreVoteReply,
 	}
 	return m.Request != nil || m.Raft != nil && slices.Contains(replies, m.Raft.Kind)
 }

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Raft guarantees progress only while messages arrive well within its timeouts (§5.6), so a correct cluster may stall
@@ -52,7 +52,7 @@ type inbound struct {
 // deposed leaders, which the node is right to ignore.
 func (s *Sim) recordTerm(e trace.Event) {
 	m := e.Message.Raft
-	if m == nil || m.Kind == raftiface.MessageOther || e.From >= s.Size() {
+	if m == nil || !fields.IsInPaper(m.Kind) || e.From >= s.Size() {
 		return
 	}
 	s.sizes.mu.Lock()

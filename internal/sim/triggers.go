@@ -164,7 +164,7 @@ func (t *triggerTracker) observe(e trace.Event) {
 func (t *triggerTracker) observeMessageLocked(e trace.Event, m *raftiface.Message) {
 	request := e.Message.Request
 	switch m.Kind {
-	case raftiface.MessageOther:
+	case raftiface.MessageOther, raftiface.MessagePreVote:
 		if request == nil {
 			t.fireLocked(Asks, e)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -20,8 +21,12 @@ import (
 // and the voteTracker decides whether the target state was reached.
 
 var (
-	// preVotes has requests and replies. Without a leader, they are the only messages that are not in Figure 2.
-	preVotes      = classOf("pre-vote messages", raftiface.MessageOther)
+	// preVotes has requests and replies. Without a leader, they are the only messages that are not in Figure 2, so
+	// they need not be readable.
+	preVotes = sim.MessageClass{
+		Name:     "pre-vote messages",
+		Contains: func(m *trace.Message) bool { return !fields.IsInPaper(kindOf(m)) },
+	}
 	voteRequests  = classOf("vote requests", raftiface.MessageRequestVote)
 	voteReplies   = classOf("vote replies", raftiface.MessageRequestVoteReply)
 	appends       = classOf("AppendEntries requests", raftiface.MessageAppendEntries)
