@@ -91,6 +91,9 @@ func (c *Cluster) addConditions(now *rules.Conditions) {
 	}
 }
 
+// Features returns the features that the Raft declares.
+func (c *Cluster) Features() raftiface.Features { return c.config.Implementation.Features }
+
 // TrailingEntries returns how many entries before a snapshot the replicas keep on purpose.
 func (c *Cluster) TrailingEntries() int { return c.config.Implementation.TrailingEntries }
 

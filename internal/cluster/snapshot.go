@@ -91,11 +91,15 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 	}
 }
 
-// SnapshotEvery makes the service of a replica take a snapshot after every n indexes from now on. The
-// implementation must declare Snapshots.
+// SnapshotEvery makes the service of a replica take a snapshot after every n indexes from now on, or never if n is 0.
+// The implementation must declare Snapshots.
 func (c *Cluster) SnapshotEvery(replica, n int) {
 	c.Step()
-	c.Note("the service of replica %d takes a snapshot every %d indexes", replica, n)
+	if n == 0 {
+		c.Note("the service of replica %d takes no more snapshots", replica)
+	} else {
+		c.Note("the service of replica %d takes a snapshot every %d indexes", replica, n)
+	}
 	c.snapshotEvery[replica].Store(int64(n))
 }
 

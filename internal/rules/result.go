@@ -27,6 +27,8 @@ type Result struct {
 	FaultsInEffect int
 	// Guarantees says how often probes have checked each guarantee.
 	Guarantees map[string]int
+	// Combinations has the rounds of chaos/Combinations that the run has completed.
+	Combinations []Combination
 	// Program is nil unless the run has tested a whole program.
 	Program *ProgramEvidence
 	// Injected has the faults that another run can leave out, also those that this run has left out.
@@ -61,6 +63,16 @@ type Result struct {
 	// Archive, if not nil, returns the files with which a store has failed, as a tar.gz file.
 	Archive func() ([]byte, error)
 }
+
+// A Combination has the factor values that a round aimed at, and those among them that its events confirm. A value has
+// the form "log=behind".
+type Combination struct {
+	Planned []string
+	Reached []string
+}
+
+// IsReached reports whether the round has reached everything that it aimed at.
+func (c Combination) IsReached() bool { return len(c.Reached) == len(c.Planned) }
 
 // Faults returns the events of what the scenario did to the cluster.
 func (r *Result) Faults() []trace.Event { return r.events(trace.Fault) }

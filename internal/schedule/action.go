@@ -44,6 +44,7 @@ const (
 	Learn       Kind = "learn"        // asks the leader to make a Replica a learner
 	Change      Kind = "change"       // asks the leader for a configuration: Groups has the voters and the learners
 	Propose     Kind = "propose"      // starts Count commands of at least Kilobytes KB on a Replica, leader or not
+	Combine     Kind = "combine"      // runs a round with the Factors, and a probe; later actions wait for that
 )
 
 // These kinds are for Rafts and programs. A Raft's leader is asked once. A program is asked until it succeeds.
@@ -127,6 +128,10 @@ func (a Action) validate(system System, replicas int) error {
 		return fmt.Errorf("unknown replica %d, want 0 to %d", a.replicas()[i], replicas-1)
 	}
 
+	if a.Do == Combine {
+		return a.Factors.Validate()
+	}
+
 	if a.Do == Change {
 		if len(a.Groups) != 2 {
 			return fmt.Errorf("got %d groups, want two: voters and learners", len(a.Groups))
@@ -159,6 +164,7 @@ func (a Action) validateFields(spec actionSpec) error {
 		{"with", a.With != nil && !spec.messages, false},
 		{"on", a.On != nil && !spec.triggers, false},
 		{"promises", a.Guarantees != nil && !spec.guarantees, false},
+		{"factors", a.Factors != nil, a.Do == Combine},
 		{"conditions", a.Conditions != nil, spec.conditions},
 	} {
 		switch {

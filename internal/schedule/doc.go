@@ -10,6 +10,7 @@
 //	swarm.go, extend.go                Swarm: faults at random times
 //	ambush.go, rounds.go, moves.go     Ambush: faults at specific protocol steps
 //	phases.go                          Ambush during startup, during recovery, and with large data
+//	combinations.go                    Combinations: the rounds of package combination
 //	absence.go                         AbsentClients: clients that retry after a long partition
 //	programs.go, programfaults.go      scenarios and faults for programs
 //	operations.go, catchup.go          their workloads, maintenance, membership changes and snapshot transfers

@@ -19,6 +19,7 @@ import (
 const (
 	swarmStream        = 0xc4a05
 	ambushStream       = 0xa3b5
+	combinationStream  = 0xc03b
 	absenceStream      = 0xab5e47
 	tailStream         = 0x7a11
 	stallStream        = 0x57a11

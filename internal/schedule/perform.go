@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/combination"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -115,6 +116,7 @@ var actionSpecs = map[Kind]actionSpec{
 	Propose: {replica: true, count: true, size: true, do: onRaft(func(c *cluster.Cluster, a Action, replica int) {
 		c.StartLarge(replica, a.Count, a.Kilobytes<<10)
 	})},
+	Combine: {waits: true, do: onRaft(func(c *cluster.Cluster, a Action, _ int) { combination.Run(c, *a.Factors) })},
 
 	CutOffClient: {count: true, duration: true, do: only(Service, func(c *services.Services, a Action, _ int) {
 		c.CutOffClient(a.Count, time.Duration(a.For))

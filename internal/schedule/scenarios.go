@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/internal/combination"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
@@ -39,11 +40,14 @@ func generators(p programiface.Program) []randomScenario {
 			"and the cluster stays as good as a new one."
 		serviceAmbush = "The service stays linearizable if faults come between the steps of the protocol, " +
 			"and then answers."
+		combinations = "A replica recovers from each fault at each protocol step, whatever the shape of its log, " +
+			"and can then vote and lead."
 		absence = "A write takes effect once, also if its client is cut off for minutes and then repeats it."
 	)
 	return append([]randomScenario{
 		{of("Swarm", raftClaim, figure3, maxSwarmReplicas, 15), Raft, generateSwarm},
 		{of("Ambush", raftAmbush, figure3, 9, 3*len(setups)), Raft, generateAmbush},
+		{of("Combinations", combinations, "§5.3, Figure 7", 5, combination.Seeds), Raft, generateCombinations},
 		{of("AbsentClients", absence, "thesis §6.3", 3, 2), Service, generateAbsences},
 		{of("Swarm", serviceClaim, figure3, maxSwarmReplicas, 20), Service, generateSwarm},
 		{of("Ambush", serviceAmbush, figure3, 9, 10), Service, generateAmbush},
@@ -141,13 +145,19 @@ func (system System) Scheduled(path string) ([]scenario.Scenario, error) {
 
 // needs returns the features that the schedule requires.
 func (s Schedule) needs() raftiface.Features {
-	return raftiface.Features{
+	needs := raftiface.Features{
 		Snapshots:      s.SnapshotEvery > 0 || s.hasAction(Compact, Grow),
 		LeaderTransfer: s.hasAction(Transfer),
 		Membership:     s.Members > 0 || s.hasAction(Join, Learn, Remove, Change, Destroy),
 		JointConsensus: s.hasAction(Change),
 		Learners:       s.hasAction(Learn),
 	}
+	for _, a := range s.Actions {
+		if a.Factors != nil {
+			needs = a.Factors.AddNeeds(needs)
+		}
+	}
+	return needs
 }
 
 // hasAction reports whether the schedule has an action of one of the kinds.

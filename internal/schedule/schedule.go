@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/combination"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
@@ -97,6 +98,8 @@ type Action struct {
 	Messages   sim.BlockKind   `json:"messages,omitempty"`
 	Earlier    sim.Fate        `json:"earlier,omitempty"`
 	Guarantees []sim.Guarantee `json:"promises,omitempty"`
+
+	Factors *combination.Factors `json:"factors,omitempty"`
 }
 
 // Conditions are [labrpc.Conditions] in the format of files.

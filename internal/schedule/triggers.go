@@ -63,7 +63,7 @@ func await(c runningSystem, a Action, _ int) {
 // followsTriggers reports whether an action of the schedule needs the triggers.
 func (s Schedule) followsTriggers() bool {
 	hasRole := func(a Action) bool { return a.Replica != nil && *a.Replica < Leader }
-	return s.hasAction(Await, Block, Write, WriteLarge, Read, Probe) || s.Machines != Machines{} ||
+	return s.hasAction(Await, Block, Write, WriteLarge, Read, Probe, Combine) || s.Machines != Machines{} ||
 		slices.ContainsFunc(s.Actions, hasRole)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -66,7 +67,7 @@ func (s *Sim) Block(victims []int, kind BlockKind, earlier Fate) {
 
 	text := fmt.Sprintf("block %v: the network holds back "+blockTexts[kind]+". %[2]s", victims, earlier.describe())
 	s.injectNow(fault{kind: "block", nodes: victims, text: text}, func() {
-		s.triggers.setVictim(victims[0])
+		s.SetVictim(victims[0])
 		countFault := s.countFaultOnce()
 		holds := kind.gate(victims, s.Roles().Leader)
 		s.victims = victims
@@ -119,6 +120,26 @@ func (s *Sim) BlockTo(node int, what string, selects func(from int, m *trace.Mes
 			}
 			return isHeld
 		}, Deliver)
+	})
+}
+
+// BlockIf is like [Sim.BlockTo] for messages between any two replicas, and messages that an earlier block holds stay
+// held. what lists the selected messages for the trace. If it is empty, BlockIf only ends the earlier block.
+func (s *Sim) BlockIf(what []string, selects labrpc.Gate) {
+	if len(what) == 0 {
+		s.Unblock(Keep)
+		return
+	}
+
+	s.Inject("block", nil, "block: the network holds back "+strings.Join(what, ", and "), func() {
+		countFault := s.countFaultOnce()
+		s.setGate(func(from, to int, m *trace.Message) bool {
+			isHeld := from != to && selects(from, to, m)
+			if isHeld {
+				countFault()
+			}
+			return isHeld
+		}, Keep)
 	})
 }
 
@@ -188,7 +209,7 @@ func (f BlockKind) gate(victims []int, leader int) labrpc.Gate {
 		case f == BlockEntries:
 			return m.Raft != nil && (len(m.Raft.Entries) > 0 || m.Raft.Kind == raftiface.MessageInstallSnapshot)
 		case f == BlockRequests:
-			return fromVictim || !isReply(m)
+			return fromVictim || !IsReply(m)
 		case f == BlockFirst:
 			kind := kindOf(from, to, m)
 			if firsts[kind] == nil {
@@ -210,7 +231,7 @@ type messageKind struct {
 }
 
 func kindOf(from, to int, m *trace.Message) messageKind {
-	kind := messageKind{from: from, to: to, method: m.Method, isReply: isReply(m)}
+	kind := messageKind{from: from, to: to, method: m.Method, isReply: IsReply(m)}
 	if request := cmp.Or(m.Request, m); request.Raft != nil {
 		kind.raft = request.Raft.Kind
 		kind.hasEntries = len(request.Raft.Entries) > 0
@@ -218,7 +239,8 @@ func kindOf(from, to int, m *trace.Message) messageKind {
 	return kind
 }
 
-func isReply(m *trace.Message) bool {
+// IsReply reports whether a message is the reply to a call, or a datagram that was read as a reply.
+func IsReply(m *trace.Message) bool {
 	replies := []raftiface.MessageKind{
 		raftiface.MessageRequestVoteReply, raftiface.MessageAppendEntriesReply, raftiface.MessageInstallSnapshotReply,
 		raftiface.MessagePreVoteReply,

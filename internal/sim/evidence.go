@@ -17,9 +17,10 @@ type evidence struct {
 	blocked    atomic.Int64           // how often a link was cut or began to hold messages
 	installed  atomic.Bool            // a replica has received a snapshot, or may have
 
-	mu         sync.Mutex
-	guarantees map[string]int // how often each was checked
-	transfers  []rules.Transfer
+	mu           sync.Mutex
+	guarantees   map[string]int // how often each was checked
+	transfers    []rules.Transfer
+	combinations []rules.Combination
 }
 
 // skipSteps is the value of panics that end the steps of a scenario without a failure.
@@ -85,6 +86,9 @@ func (s *Sim) recordNetwork(e trace.Event) {
 	}
 	if e.Kind == trace.Delivered && e.Message.Raft != nil && e.Message.Raft.Kind == raftiface.MessageInstallSnapshot {
 		s.NoteInstall()
+		if e.To < s.Size() {
+			s.nodes[e.To].snapshotsReceived.Add(1)
+		}
 	}
 	if s.system.Observe != nil {
 		s.system.Observe(e)
@@ -104,4 +108,14 @@ func (s *Sim) NoteTransfer(from, to int) {
 	s.evidence.mu.Lock()
 	defer s.evidence.mu.Unlock()
 	s.evidence.transfers = append(s.evidence.transfers, transfer)
+}
+
+// SnapshotsReceived returns how many readable InstallSnapshot requests have reached a node.
+func (s *Sim) SnapshotsReceived(node int) int { return int(s.nodes[node].snapshotsReceived.Load()) }
+
+// CountCombination records a round of package combination.
+func (s *Sim) CountCombination(round rules.Combination) {
+	s.evidence.mu.Lock()
+	defer s.evidence.mu.Unlock()
+	s.evidence.combinations = append(s.evidence.combinations, round)
 }

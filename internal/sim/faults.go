@@ -109,6 +109,13 @@ func (s *Sim) Crash(nodes ...int) {
 	}
 
 	s.SleepBriefly()
+	s.CrashNow(nodes...)
+}
+
+// CrashNow is [Sim.Crash] without its random wait, in which messages could arrive. It ignores nodes that are down. The
+// caller must have an instant of its own.
+func (s *Sim) CrashNow(nodes ...int) {
+	s.mustPersist("CrashNow")
 	s.injectNow(fault{kind: "crash", nodes: nodes, text: fmt.Sprintf("crash %v", nodes)}, func() {
 		for _, i := range nodes {
 			if in := s.nodes[i].running(); in != nil { // the node has not reached a crash point meanwhile
@@ -227,6 +234,12 @@ func (s *Sim) CrashBeforeSave(node, k int) { s.setCrashPoint("CrashBeforeSave", 
 
 // CrashAfterSave sets a crash point after the node's k-th save from now. The save is kept.
 func (s *Sim) CrashAfterSave(node, k int) { s.setCrashPoint("CrashAfterSave", node, k, afterSave) }
+
+// RemoveCrashPoint cancels the crash point of a node, if the node has not reached it yet.
+func (s *Sim) RemoveCrashPoint(node int) {
+	s.Step()
+	s.nodes[node].storage.removeCrashPoint()
+}
 
 // These are the values for the parameter before of setCrashPoint.
 const (

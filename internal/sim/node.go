@@ -33,6 +33,8 @@ type node struct {
 	lastChunk    atomic.Uint64 // the ContentID of the latest chunk
 	arrivals     atomic.Int64  // see [Sim.SnapshotArrivals]
 	inbound      inbound
+
+	snapshotsReceived atomic.Int64 // see [Sim.SnapshotsReceived]
 }
 
 // running returns the node's instance, or nil if it is down or still starting.

@@ -70,3 +70,10 @@ func (s *Sim) CountGuarantee(p Guarantee) {
 	defer s.evidence.mu.Unlock()
 	s.evidence.guarantees[string(p)]++
 }
+
+// GuaranteeCount returns how often probes have checked a guarantee so far.
+func (s *Sim) GuaranteeCount(p Guarantee) int {
+	s.evidence.mu.Lock()
+	defer s.evidence.mu.Unlock()
+	return s.evidence.guarantees[string(p)]
+}

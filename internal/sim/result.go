@@ -41,10 +41,13 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	r.FaultsInEffect = s.FaultsInEffect()
 	s.evidence.mu.Lock()
 	r.Guarantees = maps.Clone(s.evidence.guarantees)
+	r.Combinations = slices.Clone(s.evidence.combinations)
 	r.Transfers = slices.Clone(s.evidence.transfers)
 	s.evidence.mu.Unlock()
 	if why := s.evidence.notReached.Load(); why != nil {
 		r.NotReached = *why
+	} else if len(r.Combinations) > 0 && !slices.ContainsFunc(r.Combinations, rules.Combination.IsReached) {
+		r.NotReached = "no round reached all of its factors"
 	}
 
 	r.History = s.system.History()

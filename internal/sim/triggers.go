@@ -127,6 +127,13 @@ func (s *Sim) Roles() Roles {
 	return s.triggers.roles
 }
 
+// CommitIndex returns the highest index that any replica is known to have committed. It requires [Sim.TrackTriggers].
+func (s *Sim) CommitIndex() int {
+	s.triggers.mu.Lock()
+	defer s.triggers.mu.Unlock()
+	return s.triggers.commitIndex
+}
+
 // observe fires the triggers that an event implies. It ignores the events of clients.
 func (t *triggerTracker) observe(e trace.Event) {
 	if !t.enabled.Load() || e.From < 0 || max(e.From, e.To) >= len(t.nextCampaignTerm) {
@@ -336,11 +343,11 @@ func (t *triggerTracker) clearQueue() {
 	t.queue = nil
 }
 
-// setVictim gives a replica the role of the victim.
-func (t *triggerTracker) setVictim(victim int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.roles.Victim = victim
+// SetVictim gives a replica the role of the victim, on which the next probe concentrates.
+func (s *Sim) SetVictim(victim int) {
+	s.triggers.mu.Lock()
+	defer s.triggers.mu.Unlock()
+	s.triggers.roles.Victim = victim
 }
 
 // Await waits until one of the given triggers has fired since the last Await, or until the timeout, and then updates
@@ -349,25 +356,37 @@ func (t *triggerTracker) setVictim(victim int) {
 func (s *Sim) Await(on []Trigger, timeout time.Duration, onElection func(trigger Trigger, actor int)) {
 	wanted := append([]Trigger{Elected, FirstCommit}, on...)
 	s.AllowOutage(timeout)
+	first, found := s.awaitFiring(wanted, timeout, func(f firing) bool {
+		if f.trigger == Elected || f.trigger == FirstCommit {
+			onElection(f.trigger, f.actor)
+		}
+		return slices.Contains(on, f.trigger)
+	})
+
+	s.triggers.assignRoles(first)
+	if found {
+		s.Note("cue: replica %d %s", s.Roles().Actor, first.trigger)
+	}
+}
+
+// awaitFiring passes each firing of the wanted triggers to visit, and returns the first one for which visit returns
+// true. The firings that were queued together with that one are visited, too.
+func (s *Sim) awaitFiring(wanted []Trigger, timeout time.Duration, visit func(firing) bool) (first firing, found bool) {
 	timedOut, cancel := s.timer(scenarioCaller, timeout)
 	defer cancel()
 
-	first := firing{actor: noNode, peer: noNode}
-	found := false
+	first = firing{actor: noNode, peer: noNode}
 	for {
 		s.SleepAs(awaitCaller, 0)
-		firings := s.triggers.take(wanted)
-		for _, f := range firings {
-			if !found && slices.Contains(on, f.trigger) {
+		for _, f := range s.triggers.take(wanted) {
+			matches := visit(f)
+			if matches && !found {
 				first = f
 				found = true
 			}
-			if f.trigger == Elected || f.trigger == FirstCommit {
-				onElection(f.trigger, f.actor)
-			}
 		}
 		if found || isClosed(timedOut) {
-			break
+			return first, found
 		}
 
 		select {
@@ -376,11 +395,24 @@ func (s *Sim) Await(on []Trigger, timeout time.Duration, onElection func(trigger
 		case <-s.lifecycle.stopped:
 		}
 	}
+}
 
-	s.triggers.assignRoles(first)
+// ForgetTriggers discards the triggers that have fired so far, so that they do not end the next wait.
+func (s *Sim) ForgetTriggers() {
+	s.Step()
+	s.triggers.clearQueue()
+}
+
+// AwaitMatch waits until one of the given triggers has fired for replicas that matches accepts, and reports whether
+// that happened before the timeout. If so, it updates [Roles.Actor] and [Roles.Peer]. matches gets a peer of -1 for
+// a step without one.
+func (s *Sim) AwaitMatch(on []Trigger, timeout time.Duration, matches func(actor, peer int) bool) bool {
+	f, found := s.awaitFiring(on, timeout, func(f firing) bool { return matches(f.actor, f.peer) })
 	if found {
-		s.Note("cue: replica %d %s", s.Roles().Actor, first.trigger)
+		s.triggers.assignRoles(f)
+		s.Note("cue: replica %d %s", f.actor, f.trigger)
 	}
+	return found
 }
 
 // assignRoles sets the actor and the peer from a firing, with the defaults that [Roles] describes.

@@ -9,16 +9,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/catalog"
+	"github.com/raftcheck/raftcheck/internal/combination"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites/chaos"
 )
 
 // maxSeeds is how many seeds a scenario gets to reach its target state once.
 const maxSeeds = 5
 
-// Run fails the test for each scripted scenario that applies to impl and never reaches its target state.
+// Run fails the test for each scripted scenario that applies to impl and never reaches its target state. It
+// also checks the coverage of chaos/Combinations.
 //
 // impossible lists the exceptions as "suite/Scenario". Each needs a comment that shows why impl cannot be in that
 // state. An exception that does reach its target state fails the test, too.
@@ -46,6 +49,26 @@ func Run(t *testing.T, impl raftiface.Implementation, impossible []string) {
 		}
 	}
 	require.Subset(t, names, impossible, "an exception names no scenario that applies")
+
+	t.Run("chaos/Combinations", func(t *testing.T) { checkCombinations(t, impl) })
+}
+
+// minPlanned is how many rounds must have aimed at a pair of factor values before it counts as unreachable.
+const minPlanned = 6
+
+// checkCombinations fails the test if a default run keeps aiming at a pair of factor values without reaching it.
+func checkCombinations(t *testing.T, impl raftiface.Implementation) {
+	sc, err := chaos.Suite.Find("Combinations", "")
+	require.NoError(t, err)
+
+	coverage := combination.Coverage{}
+	for seed := range uint64(sc.Seeds) {
+		_, result := gotest.RunSeed(t, impl, chaos.Suite.Name, sc, 1+seed)
+		coverage.Add(result.Combinations)
+	}
+	t.Logf("of %d planned pairs, these were not reached: %q", len(coverage), coverage.Missing(1))
+	require.NotEmpty(t, coverage)
+	require.Empty(t, coverage.Missing(minPlanned))
 }
 
 // runUntilReached reports whether one of the first maxSeeds seeds reaches the target state. A run that fails, for

@@ -51,13 +51,19 @@
 //     steps down), idle (no further command is needed), busy (a client reads all the time) and late (the
 //     blocked messages still wait).
 //   - promises that follow in the given order: refusals, changes, transfers, quorums (a quorum
-//     commits without its leader), minority (it elects no leader), restarts, costs, speed (writes
-//     are as fast as before) and handover (a leader that is shut down has a successor at once). The last
+//     commits without its leader), minority (it elects no leader), restarts, costs, speed (a workload
+//     costs as much as at first) and handover (a leader that is shut down has a successor at once). The last
 //     one is always grows (a small cluster gets more voters).
 //
 // A service has only the promises spare, late and speed, and a whole program has spare and minorities (each server is
 // cut off once, and the others accept writes). A file with an action
 // or a promise for another subject is an error.
+//
+// Scenario Combinations enumerates the states and faults of a recovering replica. Each round is one action, whose
+// factors [github.com/raftcheck/raftcheck/internal/combination] explains:
+//
+//	{"at":"0s","do":"combine","factors":{"log":"long-conflict","catch_up":"snapshot","members":"stable",
+//		"backlog":"lost","step":"after-save","fault":"crash","end":"victim","duty":"lead","seed":1}}
 //
 // The files in testdata/regressions are schedules that failed once. They run first, in this
 // package and in every other package that runs the suite.

@@ -52,7 +52,7 @@ var scenarios = map[string][]string{
 		"CrashAfterInstall", "InstallAfterBurst", "EverySave", "FirstEntriesAgain",
 	},
 	"reads":  {"OldSide", "PausedLeader"},
-	"chaos":  {"Swarm", "Ambush"},
+	"chaos":  {"Swarm", "Ambush", "Combinations"},
 	"single": {"OneClient", "ManyClients", "Unreliable", "ConcurrentAppends"},
 	"lock":   {"TwoLocks", "Contention", "LossyContention"},
 	"kv": {
@@ -86,6 +86,8 @@ var actions = []schedule.Kind{
 	schedule.Pause, schedule.SlowStorage, schedule.SlowService, schedule.Stall, schedule.Freeze, schedule.Thaw,
 	// Calls of Start and Snapshot, and client operations.
 	schedule.Propose, schedule.Compact, schedule.Write, schedule.Read,
+	// Rounds that consist of the faults and calls above.
+	schedule.Combine,
 	// Steps that only wait and check.
 	schedule.Await, schedule.Probe,
 }

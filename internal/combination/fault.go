@@ -1,0 +1,245 @@
+package combination
+
+import (
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/sim"
+)
+
+// injectAtStep lets the victim return, provokes the step, and injects the fault there.
+func (r *round) injectAtStep() {
+	if r.want.Step == Vote {
+		r.candidate = r.chooseRival()
+	}
+	r.reconnect(r.victim)
+	r.c.ForgetTriggers()
+	r.releaseBacklog(Lost, InOrder, Reordered)
+
+	switch r.want.Step {
+	case BeforeSave, AfterSave:
+		r.crashAtSaves()
+	case Candidacy, Victory:
+		r.bringUpToDate()
+		r.nominateVictim()
+		r.injectOnce()
+	case Vote:
+		r.injectOnce()
+	default:
+		r.injectDuringCatchUp()
+	}
+}
+
+// injectDuringCatchUp injects the fault at the first few occurrences of the step.
+func (r *round) injectDuringCatchUp() {
+	times := 1
+	if r.want.Fault == Crash || r.want.Fault == Delay { // The other faults last beyond the next occurrence.
+		times = r.few()
+	}
+
+	for range times {
+		r.writeIfCaughtUp()
+		injected := r.injectOnce()
+		if !injected {
+			return
+		}
+	}
+}
+
+// writeIfCaughtUp gives the victim something to replicate.
+func (r *round) writeIfCaughtUp() {
+	if r.isCaughtUp(r.victim) {
+		r.c.Write(r.few())
+	}
+}
+
+// injectOnce waits for the step, and reports whether it occurred, in which case it injects the fault.
+func (r *round) injectOnce() bool {
+	ok := r.awaitStep()
+	r.openElection()
+	if !ok {
+		return false
+	}
+
+	r.reached.Step = r.want.Step
+	injected := r.inject(r.targets())
+	if injected {
+		r.reached.Fault = r.want.Fault
+		r.reached.End = r.want.End
+	}
+	r.c.ForgetTriggers()
+	return true
+}
+
+// triggers returns the triggers that show the step.
+func (r *round) triggers() []sim.Trigger {
+	bySnapshot := r.want.CatchUp == BySnapshot && r.reached.Step == ""
+	switch step := r.want.Step; {
+	case step == Transmission && bySnapshot:
+		return []sim.Trigger{sim.SendsSnapshot}
+	case step == Transmission:
+		return []sim.Trigger{sim.SendsSnapshot, sim.SendsEntries}
+	case step == Acknowledgement && bySnapshot:
+		return []sim.Trigger{sim.Installs}
+	case step == Acknowledgement:
+		return []sim.Trigger{sim.Installs, sim.Accepts}
+	case step == Rejection:
+		return []sim.Trigger{sim.Rejects}
+	case step == Vote:
+		return []sim.Trigger{sim.Votes}
+	case step == Candidacy:
+		return []sim.Trigger{sim.Campaigns}
+	}
+	return []sim.Trigger{sim.Elected}
+}
+
+// awaitStep reports whether the step occurs in time. It gives up on a step of replication once the victim has caught
+// up.
+func (r *round) awaitStep() (ok bool) {
+	isElection := slices.Contains([]Step{Vote, Candidacy, Victory}, r.want.Step)
+	concernsVictim := func(actor, receiver int) bool {
+		if r.want.Step == Transmission {
+			return receiver == r.victim && !slices.Contains(r.absent, actor)
+		}
+		return actor == r.victim
+	}
+
+	for deadline := r.c.Now() + r.timeout(); r.c.Now() < deadline; {
+		ok = r.c.AwaitMatch(r.triggers(), 2*r.c.Heartbeat(), concernsVictim)
+		if ok || !isElection && r.isCaughtUp(r.victim) {
+			break
+		}
+	}
+	return ok
+}
+
+// targets returns the replicas that the fault hits. The victim's peer is the candidate that it has voted for, the
+// leader, or else any voter.
+func (r *round) targets() []int {
+	others := r.followers(r.victim)
+	if r.want.End == Victim || len(others) == 0 {
+		return []int{r.victim}
+	}
+
+	peer := r.c.Roles().Leader
+	if r.want.Step == Vote {
+		peer = r.c.Roles().Peer
+	}
+	if !slices.Contains(others, peer) {
+		peer = pick(r.rand, others...)
+	}
+	if r.want.End == Peer {
+		return []int{peer}
+	}
+	return []int{r.victim, peer}
+}
+
+// inject injects the fault, and reports whether it took effect. The targets are running and connected afterwards.
+func (r *round) inject(targets []int) bool {
+	before := r.c.FaultsInEffect()
+	switch r.want.Fault {
+	case Crash:
+		r.c.CrashNow(targets...)
+		r.c.Restart(targets...)
+	case Shutdown:
+		for _, i := range targets {
+			r.c.Shutdown(i)
+			r.c.Restart(i)
+		}
+	case Partition:
+		r.partition(targets)
+	case Delay:
+		r.holdFrom(targets...)
+		r.c.Write(r.few())
+		r.c.Read()
+		r.c.Sleep(r.c.Heartbeat() / 4)
+		r.updateNetwork()
+	case Slowness:
+		r.slowDown(targets)
+		return true // It takes effect at the next save or entry.
+	case Transfer:
+		return r.transfer(targets[0])
+	}
+	return r.c.FaultsInEffect() > before
+}
+
+// partition cuts replicas off until the others have had time to elect a leader and commit.
+func (r *round) partition(targets []int) {
+	r.cutOff(targets...)
+	r.c.Write(r.few())
+	r.c.Sleep(r.electionTimeout())
+	r.commit(1)
+	r.c.Read()
+	for _, i := range targets {
+		r.reconnect(i)
+	}
+}
+
+// slowDown slows down the disks or the services of replicas, and gives them work.
+func (r *round) slowDown(targets []int) {
+	for _, i := range targets {
+		slow := pick(r.rand, r.c.SlowStorage, r.c.SlowService)
+		slow(i, r.c.Heartbeat()/2)
+	}
+	r.c.Write(r.few())
+}
+
+// transfer asks the leader to hand over to the target or, if it is the target, to another voter. It reports whether
+// the leader accepted.
+func (r *round) transfer(target int) bool {
+	leader := r.awaitLeader()
+	if leader == none || len(r.followers(leader)) == 0 {
+		return false
+	}
+	if target == leader {
+		target = pick(r.rand, r.followers(leader)...)
+	}
+	return r.c.Transfer(leader, target)
+}
+
+// savesPerCrash says how many saves the victim completes between one crash and the next. It begins with one at a time,
+// which visits every state of the disk. It then increases, for a Raft that repeats its first saves after each restart.
+var savesPerCrash = []int{1, 1, 1, 2, 2, 3, 4}
+
+// crashAtSaves crashes the victim at one save after the other while it catches up. Some rounds stop early, so that the
+// duty finds the recovery unfinished.
+func (r *round) crashAtSaves() {
+	crashes := savesPerCrash
+	if r.oneIn(3) {
+		crashes = crashes[:r.few()]
+	}
+
+	for n, saves := range crashes {
+		crashed := r.crashAtSave(saves)
+		if !crashed {
+			return
+		}
+
+		r.reached.Step = r.want.Step
+		r.reached.Fault = r.want.Fault
+		r.reached.End = r.want.End
+		if r.want.End == Both && n == 0 { // Each new term costs the victim a save, so it could never get further.
+			r.c.Reboot(r.targets()...)
+		} else {
+			r.c.Restart(r.victim)
+		}
+	}
+}
+
+// crashAtSave lets the victim complete some saves, and reports whether it then crashed.
+func (r *round) crashAtSave(saves int) bool {
+	switch {
+	case r.want.Step == AfterSave:
+		r.c.CrashAfterSave(r.victim, saves)
+	case r.reached.Step == "":
+		r.c.CrashBeforeSave(r.victim, 1)
+	default:
+		r.c.CrashBeforeSave(r.victim, saves+1)
+	}
+
+	if r.reached.Step == "" && r.isCaughtUp(r.victim) {
+		r.commit(r.few())
+	}
+	r.c.Until(r.timeout(), func() bool { return !r.c.IsUp(r.victim) || r.isCaughtUp(r.victim) })
+	r.c.RemoveCrashPoint(r.victim)
+	return !r.c.IsUp(r.victim)
+}

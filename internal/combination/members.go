@@ -1,0 +1,119 @@
+package combination
+
+import (
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// restoreVoters undoes the effect of earlier rounds on the number of voters, so that the cluster can spare as many
+// replicas as at its start.
+func (r *round) restoreVoters() {
+	initial := rules.Ask(r.c.Observer(), func(c *rules.Checker) raftiface.Membership { return c.MembersAt(0) })
+	for _, i := range r.c.Others() {
+		current := r.c.Members()
+		if len(current.Voters) < len(initial.Voters) && !current.Votes(i) {
+			r.completeChange(current.WithVoter(i))
+			r.awaitCatchUp(i)
+		}
+	}
+}
+
+// abandonChange asks a leader that is cut off for a membership change, if the combination has one.
+func (r *round) abandonChange(leader int) {
+	if r.want.Members != Abandoned {
+		return
+	}
+	accepted := r.requestChange(leader, r.toggled(pick(r.rand, r.c.Others(leader)...)))
+	r.recordMembers(accepted)
+}
+
+// changeMembersInAbsence commits the change that the victim misses, if the combination has one.
+func (r *round) changeMembersInAbsence() {
+	switch r.want.Members {
+	case Joining:
+		r.completeChange(r.withoutVote(r.victim))
+	case Missed:
+		others := r.c.Others(r.victim, r.leader())
+		shuffle(r.rand, others)
+		for _, i := range others {
+			if to := r.toggled(i); to.Quorum(func(i int) bool { return !slices.Contains(r.absent, i) }) {
+				completed := r.completeChange(to)
+				r.recordMembers(completed)
+				return
+			}
+		}
+	}
+}
+
+// changeMembersAtReturn requests the change that is in progress when the victim returns, if the combination has one.
+func (r *round) changeMembersAtReturn() {
+	var to raftiface.Membership
+	switch r.want.Members {
+	case Stable:
+		r.reached.Members = Stable
+		return
+	case Missed, Abandoned:
+		return
+	case Pending:
+		voters := r.followers(none)
+		if len(voters) == 0 {
+			return
+		}
+		to = r.withoutVote(pick(r.rand, voters...))
+	case Joint:
+		to = raftiface.Membership{Voters: []int{r.victim}}.WithVoter(pick(r.rand, r.c.Others(r.victim)...))
+		if r.bystander != none {
+			to = to.WithVoter(pick(r.rand, r.c.Others(r.victim, r.bystander)...)).WithVoter(r.bystander)
+		}
+	case Joining:
+		to = r.c.Members().WithVoter(r.victim)
+	case Leaving:
+		to = r.withoutVote(r.victim)
+	}
+
+	accepted := r.requestChange(r.leader(), to)
+	r.recordMembers(accepted)
+}
+
+func (r *round) recordMembers(reached bool) {
+	if reached {
+		r.reached.Members = r.want.Members
+	}
+}
+
+// toggled returns the current configuration, except that a replica gains or loses its vote.
+func (r *round) toggled(replica int) raftiface.Membership {
+	if r.c.Members().Votes(replica) {
+		return r.withoutVote(replica)
+	}
+	return r.c.Members().WithVoter(replica)
+}
+
+// withoutVote returns the current configuration with a replica removed or demoted.
+func (r *round) withoutVote(replica int) raftiface.Membership {
+	if r.c.Features().Learners && r.oneIn(2) {
+		return r.c.Members().WithLearner(replica)
+	}
+	return r.c.Members().Without(replica)
+}
+
+// requestChange asks a leader, which may be none, for a configuration and reports whether it accepts. It never asks for
+// a single voter, which not every Raft supports.
+func (r *round) requestChange(leader int, to raftiface.Membership) (accepted bool) {
+	if leader == none || !r.c.IsUp(leader) || len(to.Voters) < 2 || to.Equal(r.c.Members()) {
+		return false
+	}
+	return r.c.AskChange(leader, to)
+}
+
+// completeChange requests a configuration, and reports whether it is applied in time.
+func (r *round) completeChange(to raftiface.Membership) bool {
+	leader := r.awaitLeader()
+	accepted := r.requestChange(leader, to)
+	if !accepted {
+		return false
+	}
+	return r.c.Until(r.timeout(), func() bool { return r.c.Members().Equal(to) && r.isCaughtUp(leader) })
+}

@@ -1,0 +1,160 @@
+package combination
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A round partitions the network by holding messages rather than by dropping them, so that it can decide later whether
+// and when they arrive. A held message stays held until release selects it, or until the probe.
+
+// These are the delays with which held messages arrive.
+const (
+	atOnce    = labrpc.Fate(0)
+	overtaken = labrpc.Fate(time.Millisecond)
+)
+
+// cutOff makes replicas absent. It ignores none.
+func (r *round) cutOff(replicas ...int) {
+	for _, i := range replicas {
+		if i != none && !slices.Contains(r.absent, i) {
+			r.absent = append(r.absent, i)
+		}
+	}
+	r.updateNetwork()
+}
+
+// reconnect undoes cutOff for a replica, and restarts it if it is down.
+func (r *round) reconnect(replica int) {
+	if !r.c.IsUp(replica) {
+		r.c.Restart(replica)
+	}
+	r.absent = slices.DeleteFunc(r.absent, func(i int) bool { return i == replica })
+	r.updateNetwork()
+}
+
+// connectAbsent lets the absent replicas reach each other, until the network is updated again.
+func (r *round) connectAbsent() { r.c.Block(slices.Clone(r.absent), sim.BlockAll, sim.Keep) }
+
+// updateNetwork makes the network follow r.absent and r.candidate.
+func (r *round) updateNetwork() { r.holdFrom() }
+
+// holdFrom is like updateNetwork, but also holds the messages from some replicas until the next update.
+func (r *round) holdFrom(senders ...int) {
+	// The gate runs on other goroutines, so it uses copies.
+	absent := slices.Clone(r.absent)
+	candidate := r.candidate
+
+	r.c.BlockIf(r.describeBlock(senders), func(from, to int, m *trace.Message) bool {
+		if slices.Contains(absent, from) || slices.Contains(absent, to) || slices.Contains(senders, from) {
+			return true
+		}
+		return candidate != none && from != candidate && !sim.IsReply(m) && (to != candidate || isKnownRequest(m))
+	})
+}
+
+// isKnownRequest reports whether a message that is not known to be a reply is certainly a request.
+func isKnownRequest(m *trace.Message) bool {
+	return m.Raft != nil && m.Raft.Kind != raftiface.MessageOther
+}
+
+// describeBlock lists the messages that holdFrom holds.
+func (r *round) describeBlock(senders []int) (held []string) {
+	if len(r.absent) > 0 {
+		held = append(held, fmt.Sprintf("messages from and to %v", r.absent))
+	}
+	if len(senders) > 0 {
+		held = append(held, fmt.Sprintf("messages from %v", senders))
+	}
+	if r.candidate != none {
+		held = append(held, fmt.Sprintf("the requests of all replicas except %d", r.candidate))
+	}
+	return held
+}
+
+// release applies a fate to the held messages that a function selects, and returns their number.
+func (r *round) release(selects labrpc.Gate, fate labrpc.Fate) (released int) {
+	r.c.Step()
+	r.c.Network().ReleaseGated(func(from, to int, m *trace.Message) bool {
+		isSelected := selects(from, to, m)
+		if isSelected {
+			released++
+		}
+		return isSelected
+	}, fate)
+
+	switch {
+	case released == 0:
+	case fate == labrpc.Lose:
+		r.c.Note("%d held messages are lost", released)
+	default:
+		r.c.Note("%d held messages arrive", released)
+	}
+	return released
+}
+
+// isBacklog selects the messages between the victim and its peers, except those to an absent replica.
+func (r *round) isBacklog(from, to int, _ *trace.Message) bool {
+	return (from == r.victim || to == r.victim) && !slices.Contains(r.absent, to)
+}
+
+// releaseBacklog releases the backlog if its fate is one of the given ones.
+func (r *round) releaseBacklog(due ...Backlog) {
+	if !slices.Contains(due, r.want.Backlog) {
+		return
+	}
+
+	fate := atOnce
+	released := 0
+	switch r.want.Backlog {
+	case Lost:
+		fate = labrpc.Lose
+	case Reordered:
+		released = r.release(r.oldestOfEachLink(), overtaken)
+	}
+
+	released += r.release(r.isBacklog, fate)
+	if released > 0 {
+		r.reached.Backlog = r.want.Backlog
+	}
+}
+
+// oldestOfEachLink returns a function that selects the first message of the backlog that it sees on each link.
+func (r *round) oldestOfEachLink() labrpc.Gate {
+	type link struct{ from, to int }
+	seen := map[link]bool{}
+	return func(from, to int, m *trace.Message) bool {
+		isFirst := !seen[link{from, to}]
+		seen[link{from, to}] = true
+		return isFirst && r.isBacklog(from, to, m)
+	}
+}
+
+// reserveElection lets only one replica win the next election, by holding the others' heartbeats and vote requests.
+func (r *round) reserveElection(candidate int) {
+	r.candidate = candidate
+	r.updateNetwork()
+}
+
+// openElection undoes reserveElection.
+func (r *round) openElection() {
+	if r.candidate != none {
+		r.reserveElection(none)
+	}
+}
+
+// returnBystander reconnects the bystander, if it is absent. The messages that it has missed are lost, so that it has
+// to get their entries from the current leader.
+func (r *round) returnBystander() {
+	if !slices.Contains(r.absent, r.bystander) {
+		return
+	}
+	r.reconnect(r.bystander)
+	r.release(func(from, to int, _ *trace.Message) bool { return to == r.bystander }, labrpc.Lose)
+}
