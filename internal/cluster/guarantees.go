@@ -376,33 +376,16 @@ func (c *Cluster) probeCompaction() {
 // longGap is a number of missing entries that is too large for a leader to backtrack one entry at a time.
 const longGap = 110
 
-// probeEfficiency applies the limits of the scenarios agreement/Count and snapshot/Basic. Without snapshots, it also
-// lets followers fall far behind, so that package rules can check how efficiently the leader backtracks.
+// probeEfficiency applies the limit of the scenario snapshot/Basic. Without snapshots, it lets followers fall far
+// behind instead, so that package rules can check how efficiently the leader backtracks.
 func (c *Cluster) probeEfficiency(suspect int) {
-	if c.defaultSnapshotEvery == 0 {
+	switch {
+	case c.defaultSnapshotEvery == 0:
 		c.probeQuorums(suspect, longGap)
-	}
-	if c.defaultSnapshotEvery > 0 && !c.hasLargeCommands.Load() {
+	case c.hasLargeCommands.Load():
+		return
+	default:
 		c.probeCompaction()
 	}
-
-	leader, term := c.newestLeader(c.Others())
-	if leader < 0 {
-		return
-	}
-
 	c.CountGuarantee(Efficiency)
-	heartbeatsPerSecond := int(time.Second / c.Heartbeat())
-	limit := (c.Size() - 1) * (2*heartbeatsPerSecond + 10)
-	sent := 0
-	for range 10 { // Late messages may still cause work.
-		before := c.Sent(leader)
-		c.Sleep(time.Second)
-		sent = c.Sent(leader) - before
-		if sent <= limit || !c.Leads(leader, term) {
-			return
-		}
-	}
-
-	c.CheckIdleMessages(sent, limit)
 }

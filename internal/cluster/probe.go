@@ -44,7 +44,7 @@ const (
 	Restarts sim.Guarantee = "restarts"
 	// Handover means that a leader that is shut down has a successor before an election timeout ends.
 	Handover sim.Guarantee = "handover"
-	// Efficiency means that an idle leader sends few messages, and that snapshots keep the saved state small.
+	// Efficiency means that a leader backtracks quickly, and that snapshots keep the saved state small.
 	Efficiency sim.Guarantee = "costs"
 )
 

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // A probe checks a guarantee after faults have been healed (see guarantees.go). The probes in this file measure
 // latency, and report a slow cluster as a performance warning.
 
-// probeSpeed checks that writes are as fast as before, even if each of them needs the suspect, a replica that may not
+// probeSpeed compares the cluster with the fresh one while each write needs the suspect, a replica that may not
 // have recovered from a fault. It partitions other voters away until only a bare quorum is left.
 func (c *Cluster) probeSpeed(suspect int) {
 	prober := c.pool.Prober()
@@ -23,13 +24,16 @@ func (c *Cluster) probeSpeed(suspect int) {
 		return isPartitioned
 	}
 
-	c.ProbeSpeed(suspect, c.Members().Voters, partitionAway, func(leader int) (time.Duration, bool) {
+	write := func(leader int) (time.Duration, bool) {
 		begin := c.Now()
 		_, ok := prober.DoAt(leader, prober.Make(checker.Put, "speed"))
 		took := c.Now() - begin
 		c.Step()
 		return took, ok
-	})
+	}
+	submit := func(leader, n int) { c.StartMany(leader, n) }
+
+	c.ProbeSpeed(suspect, c.Members().Voters, sim.Workload{Remove: partitionAway, Write: write, Submit: submit})
 	if isPartitioned {
 		c.recoverAll(commitOnly) // Heal, and wait until all members have applied a new command.
 	}

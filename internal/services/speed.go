@@ -8,6 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // CheckSpeed checks the mean latency of sequential writes by one client. Exceeding Service.Latency fails the run.
@@ -88,7 +89,7 @@ func (c *Services) probeSpeed(prober *clients.Client, suspect int) {
 		c.Crash(absent...)
 		return true
 	}
-	c.ProbeSpeed(suspect, c.Others(), remove, func(int) (took time.Duration, ok bool) {
+	write := func(int) (took time.Duration, ok bool) {
 		_, ok = prober.Do(prober.Make(checker.Put, "speed"))
 		if !ok || cl.lastReplier.Load() < 0 {
 			return 0, false
@@ -96,7 +97,8 @@ func (c *Services) probeSpeed(prober *clients.Client, suspect int) {
 		took = cl.lastCallDuration()
 		c.Step()
 		return took, true
-	})
+	}
+	c.ProbeSpeed(suspect, c.Others(), sim.Workload{Remove: remove, Write: write})
 	c.RestartAll()
 }
 

@@ -93,6 +93,9 @@ func (s *Sim) recordNetwork(e trace.Event) {
 	if s.system.Observe != nil {
 		s.system.Observe(e)
 	}
+	if meter := s.performance.meter.Load(); meter != nil {
+		meter.observe(e)
+	}
 	s.observeSizes(e)
 	s.triggers.observe(e)
 	s.observer.Add(e)
