@@ -26,7 +26,7 @@
 //	             CrashAfterSave, SlowStorage, Pause, Nemesis
 //	links.go     SetNetwork, SetLink, CutLink, HealLink, HoldLink, ReleaseLink, Disconnect, Connect, Connected,
 //	             Partition, Star, Heal
-//	stalls.go    StallLocks, Freeze, Thaw, StopStalls
+//	stalls.go    StallLocks, Freeze, Thaw, StopStalls, WithoutStalls
 //	triggers.go  TrackTriggers, Await and Roles, to wait for a step of the protocol
 //	block.go     Block and Unblock, to keep back some messages just then
 //	stepwise.go  HoldAll, DeliverHeld and DropHeld, to choose the order of all messages

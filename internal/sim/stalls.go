@@ -123,6 +123,15 @@ func (s *stalls) thaw(replicas []int) {
 // StopStalls ends the delays of locks, also the short ones with which every scenario begins.
 func (s *Sim) StopStalls() { s.stalls.mode.Store(nil) }
 
+// WithoutStalls runs steps whose timing a delayed lock would spoil.
+func (s *Sim) WithoutStalls(steps func()) {
+	s.Step()
+	mode := s.stalls.mode.Swap(nil)
+	steps()
+	s.Step()
+	s.stalls.mode.Store(mode)
+}
+
 // areLong reports whether calls and elections may take much longer than without stalls.
 func (s *stalls) areLong() bool {
 	mode := s.mode.Load()

@@ -33,7 +33,10 @@ func (b backlog) start(c *cluster.Cluster, leader int) (first cluster.Proposal, 
 	if b == singleEntry {
 		return c.Start(leader)
 	}
-	accepted := c.StartLarge(leader, b.commands, b.bytes)
+
+	// Delayed calls of Start add up, and CheckQuorum would depose the leader before the last one.
+	var accepted []cluster.Proposal
+	c.WithoutStalls(func() { accepted = c.StartLarge(leader, b.commands, b.bytes) })
 	if len(accepted) == 0 {
 		return cluster.Proposal{}, false
 	}

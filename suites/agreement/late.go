@@ -4,7 +4,10 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // doubled duplicates all messages. Many copies arrive about as much later as an election takes.
@@ -45,7 +48,39 @@ func lateAppends(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Reliable)
 		commitMany(c, []int{follower, third}, 3)
 	}
+
+	for range 3 {
+		appendOfEarlierTerm(c)
+	}
 	c.Require(reached, "the leader and its follower never committed over the links that duplicate messages")
+}
+
+// appendOfEarlierTerm holds back a leader's entry until its successor has committed another one at that index. The
+// follower does not learn of the commit, so only the term of the request keeps it from overwriting the committed entry.
+func appendOfEarlierTerm(c *cluster.Cluster) {
+	c.Heal()
+	committed := c.Commit(3)
+	leader := c.CheckOneLeader()
+	follower, successor := c.NextAfter(leader, 1), c.NextAfter(leader, 2)
+
+	c.Partition([]int{leader, follower})
+	c.BlockTo(follower, "the old leader's messages, votes and new commits", func(from int, m *trace.Message) bool {
+		if from == leader {
+			return true
+		}
+		return m.Raft != nil && (m.Raft.Kind == raftiface.MessageRequestVoteReply || m.Raft.Commit > committed)
+	})
+	c.Start(leader)
+	c.Sleep(c.Heartbeat())
+
+	c.Partition([]int{follower, successor})
+	c.Until(c.ElectionTimeout(), func() bool { return c.IsLeader(successor) })
+	c.Start(successor)
+	c.Sleep(2 * c.Heartbeat())
+
+	c.Partition([]int{leader, follower})
+	c.Unblock(sim.Deliver)
+	commitMany(c, []int{leader, follower}, 1)
 }
 
 // oldReplies delays a follower's acknowledgements. Meanwhile their leader steps down, its
@@ -60,7 +95,10 @@ func oldReplies(c *cluster.Cluster) {
 		follower, rest := c.NextAfter(leader, 1), c.Others(leader, c.NextAfter(leader, 1))
 		c.HoldLink(follower, leader)
 		c.Partition([]int{leader, follower}, rest)
-		c.StartMany(leader, 20)
+		for range 20 {
+			c.Start(leader)
+			c.Sleep(labrpc.Reliable.Jitter) // The follower would reject pipelined requests that overtake each other.
+		}
 		c.Sleep(2 * c.Heartbeat()) // the acknowledgements are in flight
 
 		commitMany(c, rest, 1)

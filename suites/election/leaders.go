@@ -65,11 +65,11 @@ func bridge(c *cluster.Cluster) {
 	}
 
 	if votes.usesPreVote() {
-		for range 3 {
-			stageFollowerInLaterTerm(c, votes)
+		for _, lead := range []int{1, 1, manyTerms} {
+			c.WithoutStalls(func() { stageFollowerInLaterTerm(c, votes, lead) })
 		}
 	}
-	c.Require(reached, "the follower between the two sides never left the term of its leader")
+	c.Require(votes.hasReached(laterTermAtLeader, reached), "no leader received a message of a later term")
 }
 
 // leadsAfter reports whether one of the replicas is leader of a later term than the given

@@ -147,6 +147,32 @@ func stageRivalAfterRestart(c *cluster.Cluster, t *voteTracker, stop voterStop, 
 	endRound(c)
 }
 
+// stageVoteInKnownTerm lets a voter learn a candidate's term from a refused pre-vote, so that its vote is the only
+// change to persist. Then the voter restarts, and receives a rival's request.
+func stageVoteInKnownTerm(c *cluster.Cluster, t *voteTracker) {
+	voter, first, rival := holdWithoutLeader(c, t)
+	nominate(c, t, []int{first, rival}, voter)
+	nominate(c, t, []int{voter}, first)
+
+	deliver(c, voteRequests, first, voter)
+	c.Reboot(voter)
+	collectVote(c, rival, voter)
+	endRound(c)
+}
+
+// stageRequestOfEarlierTerm delivers a vote request to a replica that has the same log and no leader, but a later term.
+func stageRequestOfEarlierTerm(c *cluster.Cluster, t *voteTracker) {
+	voter, early, ahead := holdWithoutLeader(c, t)
+	nominate(c, t, []int{early, ahead}, voter)
+	nominate(c, t, []int{ahead}, voter)
+	deliver(c, voteRequests, early, ahead)
+
+	// If that request has replaced the replica's vote for itself, it now votes twice.
+	nominate(c, t, []int{early}, voter)
+	collectVote(c, early, ahead)
+	endRound(c)
+}
+
 // stageLateRequest nominates two candidates for one term, and elects one of them. The round decides after which step
 // of that election the requests of the other one arrive.
 func stageLateRequest(c *cluster.Cluster, t *voteTracker, round int) {
@@ -278,10 +304,13 @@ func stageLongerOlderLog(c *cluster.Cluster, t *voteTracker) {
 	endRound(c)
 }
 
-// stageFollowerInLaterTerm elects a leader while one replica is a term ahead, because its vote requests were lost. The
-// leader keeps a quorum, so CheckQuorum does not depose it, and the replica wins no more pre-votes. Unless the leader
-// learns the later term from that replica, the replica never follows again.
-func stageFollowerInLaterTerm(c *cluster.Cluster, t *voteTracker) {
+// manyTerms is about how far a replica without pre-votes gets ahead when it is disconnected for a minute.
+const manyTerms = 130
+
+// stageFollowerInLaterTerm elects a leader while one replica is lead terms ahead, because its vote requests were lost.
+// The leader keeps a quorum, so CheckQuorum does not depose it, and the replica wins no more pre-votes. Unless the
+// leader learns the later term from that replica, the replica never follows again.
+func stageFollowerInLaterTerm(c *cluster.Cluster, t *voteTracker, lead int) {
 	oldLeader := c.CheckOneLeader()
 	ahead := c.NextAfter(oldLeader, 1)
 	winner := c.NextAfter(oldLeader, 2)
@@ -289,8 +318,13 @@ func stageFollowerInLaterTerm(c *cluster.Cluster, t *voteTracker) {
 	c.HoldAll()
 	awaitTimeouts(c, t, c.Others()...)
 
-	for range 2 {
+	for range 1 + lead {
+		before := c.Term(ahead)
 		nominate(c, t, []int{ahead}, voters...)
+		c.DropHeld(voteRequests)
+		if lead > 1 && c.Term(ahead) == before {
+			break // Each further attempt might wait for a whole timeout.
+		}
 	}
 	nominate(c, t, []int{winner}, voters...)
 	for _, voter := range voters {

@@ -24,6 +24,10 @@ const (
 	laterTermAfterVote
 	// A candidate has lost an election despite a vote, and receives another replica's vote in a later one.
 	votesInTwoTerms
+	// A voter receives a request of a new term from a candidate whose log is longer, but ends in an older term.
+	longerOlderCandidate
+	// A leader receives a message of a later term.
+	laterTermAtLeader
 )
 
 // raceWindow is how soon a message must follow another one to count as arriving right after it.
@@ -44,6 +48,9 @@ type voteTracker struct {
 	leaders     map[int]int // by term
 	reached     map[target]bool
 	sawRequest  bool // a vote request was readable
+	readPreVote bool // a message was recognized as a pre-vote
+	sawLog      bool // the end of a candidate's log was readable
+	sawAppend   bool // an AppendEntries request was readable
 	sawVote     bool // a granted vote was readable
 	sawPreVotes bool // a message that is not in Figure 2 came before the first vote request
 }
@@ -57,6 +64,10 @@ type replicaVotes struct {
 	received     vote          // the latest vote that has reached it during the election of the vote's term
 	bootedAt     time.Duration // when it last restarted, or 0
 	preVoteAt    time.Duration // when it last sent a pre-vote message, or 0
+	ledAt        time.Duration // when it last sent AppendEntries, or 0
+
+	offered raftiface.EntryID // the last entry of the latest AppendEntries with entries that has reached it
+	last    raftiface.EntryID // the end of its log, according to its latest acknowledgement or vote request
 }
 
 // A vote is a granted vote, as one of its two ends sees it.
@@ -100,18 +111,33 @@ func (t *voteTracker) campaignedWithoutPreVotes(since time.Duration) bool {
 	})
 }
 
-// hasReached reports whether the messages have shown a target state. If the votes of this Raft are not readable, it
+// hasReached reports whether the messages have shown a target state. If those of this Raft are not readable, it
 // returns the estimate that the scenario has made from GetState.
 func (t *voteTracker) hasReached(state target, estimate bool) bool {
 	return t.holds(func() bool {
-		if t.sawRequest && t.sawVote {
+		if t.canRecognize(state) {
 			return t.reached[state]
 		}
 		return estimate
 	})
 }
 
+// canRecognize reports whether the kinds of messages that make up a target state have been readable.
+func (t *voteTracker) canRecognize(state target) bool {
+	switch state {
+	case longerOlderCandidate:
+		return t.sawLog
+	case laterTermAtLeader:
+		return t.sawAppend
+	}
+	return t.sawRequest && t.sawVote
+}
+
 func (t *voteTracker) observe(e trace.Event) {
+	if e.Kind == trace.Delivered && !preVotes.Contains(e.Message) {
+		t.recordDelivered(e)
+	}
+
 	switch {
 	case e.Kind == trace.Booted:
 		t.replicas[e.From].bootedAt = e.At
@@ -130,6 +156,7 @@ func (t *voteTracker) recordSent(e trace.Event) {
 	sender := &t.replicas[e.From]
 	if preVotes.Contains(e.Message) {
 		sender.preVoteAt = e.At
+		t.readPreVote = t.readPreVote || kindOf(e.Message) == raftiface.MessagePreVote
 		t.sawPreVotes = t.sawPreVotes || !t.sawRequest
 		return
 	}
@@ -139,13 +166,32 @@ func (t *voteTracker) recordSent(e trace.Event) {
 	switch {
 	case voteRequests.Contains(e.Message):
 		t.sawRequest = true
+		sender.last = e.Message.Raft.Last
+		t.sawLog = t.sawLog || sender.last.Term > 0
 		sender.campaignAt = e.At
 		sender.campaignTerm = max(sender.campaignTerm, term)
 	case grantsVote(e.Message):
 		t.sawVote = true
 		sender.granted = vote{term: termOfVote(e.Message), peer: e.To, at: e.At}
 	case appends.Contains(e.Message):
+		t.sawAppend = true
 		t.leaders[term] = e.From
+		sender.ledAt = e.At
+	case appendReplies.Contains(e.Message) && e.Message.Raft.Yes:
+		sender.last = sender.offered
+	}
+}
+
+// recordDelivered records the arrival of any message of the paper.
+func (t *voteTracker) recordDelivered(e trace.Event) {
+	receiver := &t.replicas[e.To]
+	if entries := e.Message.Raft.Entries; len(entries) > 0 {
+		receiver.offered = entries[len(entries)-1]
+	}
+
+	stillLeads := t.hasWon(e.To, receiver.term) && receiver.ledAt > max(receiver.preVoteAt, receiver.bootedAt)
+	if stillLeads && e.Message.Raft.Term > receiver.term {
+		t.reached[laterTermAtLeader] = true
 	}
 }
 
@@ -164,6 +210,11 @@ func (t *voteTracker) recordDeliveredRequest(e trace.Event) {
 	leader, hasLeader := t.leaders[term]
 	if hasLeader && leader != e.From && term == receiver.term {
 		t.reached[requestAfterElection] = true
+	}
+
+	last := e.Message.Raft.Last
+	if term > receiver.term && last.Index > receiver.last.Index && last.Term < receiver.last.Term {
+		t.reached[longerOlderCandidate] = true
 	}
 
 	justGotVote := receiver.received.term != noTerm && e.At-receiver.received.at <= raceWindow

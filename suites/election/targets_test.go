@@ -33,6 +33,11 @@ func TestOneRoundReachesItsTarget(t *testing.T) {
 		{"stale vote", 3, staleVote, stageStaleVote},
 		{"later term after vote", 3, laterTermAfterVote, stageLaterTermAfterVote},
 		{"votes in two terms", 5, votesInTwoTerms, stageVotesInTwoTerms},
+		{"longer older candidate", 5, longerOlderCandidate, stageLongerOlderLog},
+		{"later term at leader", 4, laterTermAtLeader, func(c *cluster.Cluster, votes *voteTracker) {
+			const lead = 1
+			stageFollowerInLaterTerm(c, votes, lead)
+		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			const estimate = true // must be ignored, because the messages are readable

@@ -7,6 +7,17 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
+// stagedRounds leaves room for rounds that an unexpected timeout spoils.
+const stagedRounds = 3
+
+// stage plays a staged round several times. Locks are not delayed meanwhile, because a late reply would miss its step.
+func stage(c *cluster.Cluster, round func()) {
+	for range stagedRounds {
+		c.Commit(c.Size())
+		c.WithoutStalls(round)
+	}
+}
+
 // voteSurvivesCrash connects a voter to two candidates that cannot reach each other. The
 // voter votes for the first one, crashes and restarts. Then the second one requests its
 // vote in the same term.
@@ -53,6 +64,9 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 				stageRivalAfterRestart(c, votes, stop, waits)
 			}
 		}
+		stage(c, func() { stageVoteInKnownTerm(c, votes) })
+	} else {
+		stage(c, func() { stageVoteAfterRefusal(c) })
 	}
 	c.Require(votes.hasReached(rivalAfterRestart, seemsReached),
 		"no restarted voter received another candidate's request for the term of its vote")
@@ -78,6 +92,11 @@ func lateVoteRequests(c *cluster.Cluster) {
 	seemsReached := false
 	for round := range 20 {
 		c.Commit(c.Size())
+		// A Raft that counts pre-votes as votes never sends the real requests that usesPreVote looks for.
+		if round == 0 && (votes.usesPreVote() || votes.holds(func() bool { return votes.readPreVote })) {
+			stage(c, func() { stageRequestOfEarlierTerm(c, votes) })
+			c.Commit(c.Size())
+		}
 		if votes.usesPreVote() {
 			stageLateRequest(c, votes, round)
 			continue
@@ -111,6 +130,10 @@ func lateVoteRequests(c *cluster.Cluster) {
 		c.Sleep(100 * time.Millisecond)
 		c.Heal()
 		c.CheckOneLeader()
+	}
+
+	if !votes.usesPreVote() {
+		stage(c, func() { stageRivalCandidates(c) })
 	}
 	c.Require(votes.hasReached(requestAfterElection, seemsReached),
 		"no vote request arrived in a term that another candidate had won")
@@ -281,6 +304,7 @@ func firstVoteReplyLost(c *cluster.Cluster) {
 func longerOlderLog(c *cluster.Cluster) {
 	votes := trackVotes(c)
 	reached := false
+	wasAsked := func() bool { return votes.hasReached(longerOlderCandidate, reached) }
 	for range 10 {
 		c.Commit(c.Size())
 		stale := c.CheckOneLeader()
@@ -299,6 +323,13 @@ func longerOlderLog(c *cluster.Cluster) {
 			c.Commit(3)
 		}
 
+		// The replicas with the newer log are a term ahead, and would usually win before the ally asks them.
+		if !votes.usesPreVote() && !wasAsked() {
+			c.Star(ally, c.Others(stale, ally, newer)...)
+			c.Until(c.ElectionTimeout(), wasAsked)
+			c.Sleep(c.Heartbeat() / 10)
+		}
+
 		c.Partition(c.Others(newer))
 		next := c.CheckLeaderAfter(term, c.Others(newer)...)
 		c.Start(next)
@@ -306,10 +337,7 @@ func longerOlderLog(c *cluster.Cluster) {
 	}
 
 	if votes.usesPreVote() {
-		for range 3 {
-			c.Commit(c.Size())
-			stageLongerOlderLog(c, votes)
-		}
+		stage(c, func() { stageLongerOlderLog(c, votes) })
 	}
-	c.Require(reached, "the leader in the minority never accepted a command")
+	c.Require(wasAsked(), "no candidate with a longer log of an older term requested a vote")
 }

@@ -207,6 +207,7 @@ func appendsAfterInstall(c *cluster.Cluster) {
 // voteBeforeInstall sends a lagging voter a snapshot from the leader it voted for. Then
 // another candidate requests its vote in the same term.
 func voteBeforeInstall(c *cluster.Cluster) {
+	installs := trackInstalls(c)
 	reached := false
 	for range 20 {
 		c.Commit(c.Size())
@@ -234,10 +235,11 @@ func voteBeforeInstall(c *cluster.Cluster) {
 		c.Heal()
 		c.CheckOneLeader()
 	}
-	if !reached {
-		reached = stage(c, stageVoteBeforeInstall)
+	if !reached || !installs.hasReached(rivalAfterInstall, reached) {
+		reached = stage(c, stageVoteBeforeInstall) || reached
 	}
-	c.Require(reached, "the voter never had a snapshot and a late vote request of the same term")
+	c.Require(installs.hasReached(rivalAfterInstall, reached),
+		"the voter never had a snapshot and a late vote request of the same term")
 	c.RequireInstall()
 }
 
@@ -245,6 +247,7 @@ func voteBeforeInstall(c *cluster.Cluster) {
 // reply arrives after the leader has stepped down and was elected again. The replica still lacks
 // the snapshot.
 func oldInstallReply(c *cluster.Cluster) {
+	installs := trackInstalls(c)
 	reached := false
 	for range 3 {
 		c.Commit(c.Size())
@@ -282,10 +285,11 @@ func oldInstallReply(c *cluster.Cluster) {
 		c.Heal()
 		c.Restart(behind)
 	}
-	if !reached {
-		reached = stage(c, stageOldInstallReply)
+	if !reached || !installs.hasReached(staleInstallReply, reached) {
+		reached = stage(c, stageOldInstallReply) || reached
 	}
-	c.Require(reached, "no leader was elected again after a replica of a later term rejected its snapshot")
+	c.Require(installs.hasReached(staleInstallReply, reached),
+		"no leader was elected again after a replica of a later term rejected its snapshot")
 	c.RequireInstall()
 }
 
