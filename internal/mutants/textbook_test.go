@@ -1,0 +1,110 @@
+package mutants
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+)
+
+const asInHeader = ""
+
+// textbookBugs has the patches of the corpus that break a basic rule of Raft, each with the scenarios that must catch
+// it in every form of the reference.
+var textbookBugs = map[string]string{
+	"commit/by-half":                                         asInHeader,
+	"commit/older-terms-counted":                             asInHeader,
+	"election/candidate-votes-for-rival":                     asInHeader,
+	"election/higher-term-in-reply-ignored":                  asInHeader,
+	"election/late-votes-counted":                            asInHeader,
+	"election/no-up-to-date-check":                           asInHeader,
+	"election/own-vote-not-saved":                            asInHeader,
+	"election/quorum-of-half":                                asInHeader,
+	"election/up-to-date-by-either":                          asInHeader,
+	"election/up-to-date-by-length":                          asInHeader,
+	"election/up-to-date-by-term":                            asInHeader,
+	"election/vote-freed-by-heartbeat":                       asInHeader,
+	"election/vote-not-saved":                                asInHeader,
+	"membership/change-before-own-commit":                    asInHeader,
+	"membership/second-change-before-the-first-is-committed": asInHeader,
+	"persistence/acknowledged-before-it-is-saved":            asInHeader,
+	"persistence/leader-does-not-save":                       asInHeader,
+	"persistence/shutdown-forgets-vote":                      asInHeader,
+	"persistence/term-not-saved":                             asInHeader,
+	"persistence/vote-forgotten-on-restart":                  asInHeader,
+	"reads/before-own-commit":                                asInHeader,
+	"reads/leader-answers-alone":                             asInHeader,
+	"replication/commit-to-own-last-index":                   asInHeader,
+	"replication/conflict-not-seen":                          "agreement/Rejoin",
+	"replication/keeps-tail-behind-conflict":                 asInHeader,
+	"replication/no-log-check":                               "agreement/Rejoin",
+	"replication/old-replies-counted":                        asInHeader,
+	"replication/older-leader-obeyed":                        "agreement/LateAppends",
+	"replication/truncates-always":                           asInHeader,
+	"snapshot/older-one-installed":                           "snapshot/(LateInstall|.*After.*)",
+
+	// A leader with a lease reads a vote request only during a leadership transfer.
+	"election/later-term-taken-without-stepping-down": "(election|transfer)/(VotesMeetLaterTerm|Around)",
+
+	// leader-votes-in-own-term has no effect with a no-op entry, because the leader appends that as it is elected.
+	// No candidate of the same term is then as up-to-date as the leader.
+	"election/leader-votes-despite-no-op": asInHeader,
+
+	// With pre-votes, an absent replica keeps its term.
+	"election/much-later-term-ignored": "(agreement|election)/(LongAbsence|Bridge)",
+
+	// With pre-votes, it is these that the candidate keeps.
+	"election/votes-kept-across-terms": "election/(VotesOfTwoTerms|LateVoteRequests)",
+}
+
+// A textbook bug must be caught by the default runs that start at firstSeeds, except for maxMisses of them.
+var firstSeeds = []int{1, 1001, 2001, 3001, 4001}
+
+const maxMisses = 1
+
+// TestTextbookBugs checks that pre-votes, no-op entries and leases do not hide the best-known bugs from a user.
+func TestTextbookBugs(t *testing.T) {
+	testenv.Long(t, "it runs each bug in each form")
+	var selected []*patch
+	dir := t.TempDir()
+	compileSelected := sync.OnceValues(func() (string, error) { return build(dir, selected) })
+	for _, name := range slices.Sorted(maps.Keys(textbookBugs)) {
+		t.Run(name, func(t *testing.T) {
+			p, err := readPatch("corpus/" + name + ".patch")
+			require.NoError(t, err)
+			p.name = "corpus/" + name
+			p.scenario = cmp.Or(textbookBugs[name], p.scenario)
+
+			selected = append(selected, p)
+			t.Parallel() // returns after all selected subtests have reached this line
+			binary, err := compileSelected()
+			require.NoError(t, err)
+			require.NoError(t, p.err)
+			for _, form := range p.forms() {
+				t.Run(constructors[form.needs], func(t *testing.T) { testTextbookBug(t, binary, form) })
+			}
+		})
+	}
+}
+
+func testTextbookBug(t *testing.T, binary string, p *patch) {
+	var missed []int
+	for _, first := range firstSeeds {
+		r, _ := run(t, binary, p, p.scenario, first, defaultSeeds, "-raft.isolate", "-test.failfast", efficient(false))
+		if r.Verdict() != results.Failed {
+			missed = append(missed, first)
+			continue
+		}
+		failed := r.Groups()[0].Runs[0]
+		t.Logf("%s, seed %d: %s", failed.Name(), failed.Seed, failed.Failure.Property)
+	}
+	if len(missed) > maxMisses {
+		t.Errorf("%s misses the bug in the default runs that start at the seeds %v: %s", p.scenario, missed, p.what)
+	}
+}
