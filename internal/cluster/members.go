@@ -80,7 +80,7 @@ func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool
 	return accepted
 }
 
-// Change changes the members. It asks the leader again until the configuration is applied. A leader
+// Change changes the members. It asks the leader again until it has applied the configuration. A leader
 // that refuses may need a committed entry of its own term, so Change also starts commands. If it
 // takes longer than [Cluster.Timeout], the scenario fails. Only one goroutine may change the
 // members.
@@ -101,6 +101,19 @@ func (c *Cluster) Change(to raftiface.Membership) {
 		}
 		c.Sleep(5 * sim.PollInterval)
 	}
+
+	c.Until(c.Timeout(), func() bool {
+		leader, _ := c.newestLeader(c.AllConnected())
+		return leader < 0 || c.MembersOn(leader).Equal(to)
+	})
+}
+
+// MembersOn returns the latest configuration that a replica has applied since its start. Some Rafts use a configuration
+// only from then on, and a leader may apply it after its followers. So [sim.Sim.Members] does not say which quorum a
+// leader needs.
+func (c *Cluster) MembersOn(replica int) raftiface.Membership {
+	applied := c.Applied(replica)
+	return rules.Ask(c.Observer(), func(r *rules.Checker) raftiface.Membership { return r.MembersAt(applied) })
 }
 
 func (c *Cluster) failChange(to raftiface.Membership, timeout time.Duration) {

@@ -59,10 +59,10 @@ func bothMajorities(c *cluster.Cluster) {
 }
 
 // checkNotDone checks that a change from voters 0, 1 and 2 has not finished, because only
-// one side of the joint configuration can have stored it. If the joint configuration is
-// applied, no further command may be committed.
+// one side of the joint configuration can have stored it. Once the leader has applied the joint
+// configuration, no further command may be committed.
 func checkNotDone(c *cluster.Cluster, leader int, reached []int) {
-	if c.Members().Joint() {
+	if c.MembersOn(leader).Joint() {
 		c.CheckNoCommit(leader)
 	}
 	m := c.Members()
@@ -205,14 +205,20 @@ func restartAfterJoint(c *cluster.Cluster) {
 	reached := false
 	for range 2 {
 		leader, followers := deafLeader(c)
+		term := c.Term(leader)
 		c.AskChange(leader, voters(3, 4, 5))
 		c.Sleep(50 * time.Millisecond)
 		c.Disconnect(3, 4, 5)
 		for _, i := range followers {
 			c.ReleaseLink(i, leader)
 		}
+
+		// A Raft that uses a configuration once it is applied may forget in a crash that it was committed. The next
+		// entry makes that durable, and the leader appends it only after it has applied the configuration itself.
+		isJoint := c.Until(c.ElectionTimeout(), func() bool {
+			return c.MembersOn(leader).Joint() && c.Leads(leader, term)
+		})
 		c.Sleep(3 * c.Heartbeat())
-		isJoint := c.Members().Joint()
 		reached = reached || isJoint
 		c.CrashAll()
 		for _, side := range [][]int{{0, 1, 2}, {3, 4, 5}} {
