@@ -33,6 +33,8 @@ type Env struct {
 	// scenario's seed, the replica and the number of restarts. It is not safe for
 	// concurrent use.
 	Rand *rand.Rand
+	// Chooser lets the seed choose the implementation's configuration. See [Choose].
+	Chooser Chooser
 	// Logf adds a line to the replica's log, which is kept if the scenario fails.
 	// It takes the arguments of fmt.Printf, is safe for concurrent use and is never
 	// nil.

@@ -16,10 +16,24 @@ func ExampleRun() {
 	}, "election")
 }
 
+// The seed chooses among configurations of the Raft. Each scenario runs with its own choice.
+func ExampleRun_configurations() {
+	suites.Run(t, raftiface.Implementation{
+		Name: "my raft",
+		Make: func(env raftiface.Env) (raftiface.Raft, error) {
+			if raftiface.Choose(env.Chooser, "Extensions", false, true) {
+				return raft.Full().Make(env)
+			}
+			return raft.New(env)
+		},
+	}, "persistence")
+}
+
 // t stands for the argument of the user's test.
 var t *testing.T
 
-// TestExamples runs ExampleRun, which go test would only compile.
+// TestExamples runs the examples, which go test would only compile.
 func TestExamples(test *testing.T) {
 	test.Run("Run", func(test *testing.T) { t = test; ExampleRun() })
+	test.Run("Configurations", func(test *testing.T) { t = test; ExampleRun_configurations() })
 }

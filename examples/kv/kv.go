@@ -103,7 +103,7 @@ func start(env serviceiface.ServerEnv, impl raftiface.Implementation) (serviceif
 	}
 	applied := make(chan raftiface.ApplyMsg)
 	r, err := impl.Make(raftiface.Env{Peers: env.Peers, Me: env.Me, Members: raftiface.AllVoters(len(env.Peers)),
-		Persister: env.Persister, ApplyCh: applied, Rand: env.Rand, Logf: env.Logf})
+		Persister: env.Persister, ApplyCh: applied, Rand: env.Rand, Chooser: env.Chooser, Logf: env.Logf})
 	if err != nil {
 		return nil, err
 	}

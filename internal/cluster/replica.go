@@ -92,6 +92,7 @@ func (c *Cluster) makeRaft(in *sim.Instance, applyCh chan raftiface.ApplyMsg) (r
 		Persister: in.Disk,
 		ApplyCh:   applyCh,
 		Rand:      in.Rand(),
+		Chooser:   in.Choose,
 		Logf:      in.Logf,
 	}
 

@@ -19,6 +19,8 @@ type Run struct {
 	Replicas int    `json:"replicas"`
 	// DefaultSeeds is the number of seeds that the scenario has by default. 0 means 1.
 	DefaultSeeds int `json:"default_seeds,omitempty"`
+	// Choices has the values that the seed chose for the implementation's options. See [raftiface.Choose].
+	Choices map[string]string `json:"choices,omitempty"`
 	// Failure is nil if the run passed.
 	Failure *rules.Failure `json:"failure,omitempty"`
 	// Excuse says why the failure does not affect the verdict: it matches a known issue, or is only a performance

@@ -16,6 +16,8 @@ type Result struct {
 	Replicas int
 	// Groups has the nodes of each Raft group, if there are several.
 	Groups [][]int
+	// Choices has the values that the seed chose for the options of the system under test.
+	Choices map[string]string
 	// Failure is nil if the run passed.
 	Failure *Failure
 	// Abandoned means that the run was given up. Its goroutines may still be running.

@@ -89,6 +89,7 @@ func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
 		Persister:    c.diskOf(in),
 		MaxRaftState: cmp.Or(c.service.MaxRaftState, -1), // As in the labs, -1 means no snapshots.
 		Rand:         in.Rand(),
+		Chooser:      in.Choose,
 		Logf:         in.Logf,
 	}
 

@@ -40,6 +40,7 @@ func (s *Sim) Explain(r *rules.Result) *rules.Failure {
 		r.ExplainLeaders(),
 		context,
 		r.ExplainMechanisms(),
+		explainChoices(r),
 	)
 	if known := s.config.Implementation.Known; len(known) > 0 {
 		f.Logged = f.MatchingLogLines(known, s.loggedNear(r))

@@ -35,6 +35,8 @@ type Config struct {
 	Scenario string
 	// Seed determines the run.
 	Seed uint64
+	// ChoiceSalt gives scenarios with the same seed different configurations. See [Instance.Choose].
+	ChoiceSalt string
 	// Volatile means that the scenario must not crash nodes, because the Raft may not persist its state.
 	Volatile bool
 	// Changes make the run differ from the scenario.
@@ -126,6 +128,7 @@ type Sim struct {
 	stalls      stalls
 	slowCalls   slowCalls
 	changes     changes
+	choices     choices
 	injected    injected
 	evidence    evidence
 	failures    failures

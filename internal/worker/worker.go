@@ -192,6 +192,7 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 // summarize returns the line of runs.jsonl for a result.
 func (w Worker) summarize(result *rules.Result, o Options, seed uint64) results.Run {
 	r := w.Result(seed, result.Replicas, result.Failure)
+	r.Choices = result.Choices
 	r.Virtual = result.Virtual
 	r.Messages = result.Messages
 	r.Bytes = result.Bytes
@@ -246,8 +247,17 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 		}
 	}
 	return w.system.Play(w.t, sc, sim.Config{
-		Scenario: w.name, Seed: seed, Date: date, Changes: changes, Without: w.without,
+		Scenario: w.name, Seed: seed, ChoiceSalt: w.choiceSalt(), Date: date, Changes: changes, Without: w.without,
 		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress, PadsSnapshots: w.padsSnapshots,
 		Limits: bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
 	})
+}
+
+// choiceSalt returns [sim.Config.ChoiceSalt]. A default run gives all scripted scenarios the same seed, so their names
+// must vary the configuration. A schedule has other names once it is shrunk or saved, so only its seed may count.
+func (w Worker) choiceSalt() string {
+	if w.Scenario.Vary != nil || w.Scenario.Seed != nil {
+		return ""
+	}
+	return w.name
 }

@@ -85,6 +85,8 @@ type ServerEnv struct {
 	MaxRaftState int
 	Rand         *rand.Rand
 	Logf         func(format string, args ...any)
+	// Chooser lets the seed choose the server's configuration. See [raftiface.Choose].
+	Chooser raftiface.Chooser
 }
 
 // A Server is a running server. If it is a [raftiface.Shutdowner], random runs also stop it cleanly.
