@@ -31,6 +31,9 @@ const (
 	// FactRetriesWithoutPreVote is a candidate that asked for pre-votes before its first election, but not before the
 	// following ones.
 	FactRetriesWithoutPreVote FactKind = "retries-without-pre-vote"
+	// FactForgetsLedTerm is a leader that crashed before it had applied an entry of its term, and restarted in an
+	// earlier term.
+	FactForgetsLedTerm FactKind = "forgets-led-term"
 )
 
 // Facts about replication and snapshots. Those about a follower that is stuck after a rejection do not hold if any
@@ -59,6 +62,9 @@ const (
 	// FactInstallsOlderSnapshot is a follower that installs a snapshot from its current leader, although it has already
 	// applied later entries.
 	FactInstallsOlderSnapshot FactKind = "installs-older-snapshot"
+	// FactTruncatesInsideSnapshot is a follower that loses acknowledged entries after a delayed request, which begins
+	// inside a snapshot that the follower has installed over an older log.
+	FactTruncatesInsideSnapshot FactKind = "truncates-inside-snapshot"
 )
 
 // Facts about reads.
@@ -73,6 +79,9 @@ const (
 	// for any reply, at most two election timeouts after it last heard from a quorum. The time until the first leader
 	// of the run was elected counts as the election timeout.
 	FactUnconfirmedRead FactKind = "unconfirmed-read"
+	// FactSoleVoterReadsEarly is the only voter of a cluster that answers a read with its commit index, before it has
+	// found out which entries were committed before its restart or election.
+	FactSoleVoterReadsEarly FactKind = "sole-voter-reads-early"
 )
 
 // Facts about leadership transfers. A TimeoutNow is a message whose method has that word in its name, in any case and
@@ -94,8 +103,8 @@ const (
 
 // Facts about membership changes.
 const (
-	// FactSnapshotRevertsMembers is a leader that was elected by the previous configuration. It had stored the current
-	// one and then installed a snapshot from before it, or it has its snapshot from such a replica.
+	// FactSnapshotRevertsMembers is a leader that counts a quorum of the previous configuration. It had stored the
+	// current one and then installed a snapshot from before it, or it has its snapshot from such a replica.
 	FactSnapshotRevertsMembers FactKind = "snapshot-reverts-members"
 	// FactUnknownCandidate is a cluster without a leader, in which a quorum needs a replica whose log lacks the
 	// configuration that made another one a voter.
@@ -135,9 +144,10 @@ var factKinds = []FactKind{
 	FactIgnoresOlderTerm, FactConcurrentTermChanges, FactLeadsTermOfHeartbeat, FactCandidateGotSnapshot,
 	FactAppendsInSuccessorsTerm, FactHeartbeatOutlastsTimeout,
 	FactTransferTargetLost,
-	FactRetriesWithoutPreVote,
+	FactRetriesWithoutPreVote, FactForgetsLedTerm,
 	FactCommitsEarlierTerm, FactSendsSuccessorsLog, FactBacktracksByOne, FactStopsAfterRejection, FactBacksOff,
 	FactRejectsAfterSnapshot, FactRejectsFirstEntry, FactResendsOlderSnapshot, FactInstallsOlderSnapshot,
+	FactTruncatesInsideSnapshot, FactSoleVoterReadsEarly,
 	FactCountsEarlierReplies, FactCountsNonVoters, FactUnconfirmedRead, FactSnapshotRevertsMembers,
 	FactObeysLateTimeoutNow, FactHeartbeatCancelsTimeoutNow, FactTransferOvertakesEntries, FactTransferNeverEnded,
 	FactUnknownCandidate, FactUncommittedRemoval, FactWaitsInOldConfiguration, FactAsksFormerVoters,

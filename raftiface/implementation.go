@@ -95,6 +95,9 @@ type Features struct {
 	CheckQuorum bool
 	// ReadIndex: the Raft is a [ReadIndexer] (thesis, section 6.4).
 	ReadIndex bool
+	// FollowerReads: ReadIndex also succeeds on a follower, which asks its leader for
+	// the index (thesis, section 6.4). Clients then spread their reads over the replicas.
+	FollowerReads bool
 	// LeaderTransfer: the Raft is a [LeaderTransferrer] (thesis, section 3.10).
 	LeaderTransfer bool
 	// Membership: the Raft is a [MembershipChanger] and can add or remove one voter
@@ -109,6 +112,9 @@ type Features struct {
 	Learners bool
 	// Shutdown: the Raft is a [Shutdowner]. Random runs then stop replicas cleanly, too.
 	Shutdown bool
+	// SaveErrors: the Raft saves with [FalliblePersister.TrySave], and keeps running after
+	// an error. Random runs then let single saves fail.
+	SaveErrors bool
 }
 
 // Missing returns the names of the features that are needed but not declared, in
@@ -137,6 +143,9 @@ func (impl Implementation) Validate() error {
 	if f := impl.Features; (f.JointConsensus || f.Learners) && !f.Membership {
 		fail("raftiface: Implementation.Features declare JointConsensus %t and Learners %t, but not Membership",
 			f.JointConsensus, f.Learners)
+	}
+	if f := impl.Features; f.FollowerReads && !f.ReadIndex {
+		fail("raftiface: Implementation.Features declare FollowerReads, but not ReadIndex")
 	}
 	for _, n := range impl.Sizes {
 		if n < 1 {

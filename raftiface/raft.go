@@ -56,6 +56,10 @@ type ReadIndexer interface {
 	// call began. If it cannot confirm that, it returns ok false after a bounded
 	// time, and the client asks another replica.
 	//
+	// A follower may refuse, or return an index that its leader has confirmed in this
+	// way after the call began. If Features declare FollowerReads, it must be able to
+	// answer on a network without faults.
+	//
 	// On a network without faults, a leader must be able to answer even if it
 	// receives no commands. If it first has to commit an entry of its own term, it
 	// appends one itself.
@@ -173,4 +177,15 @@ type Persister interface {
 	RaftStateSize() int
 	// SnapshotSize returns the length of the snapshot in bytes.
 	SnapshotSize() int
+}
+
+// A FalliblePersister is a [Persister] whose saves can fail, as on a full disk. If Features
+// declare SaveErrors, [Env.Persister] implements it.
+type FalliblePersister interface {
+	Persister
+	// TrySave is like Save, but may return an error. The storage is then unchanged, so the
+	// replica must not act as if the new state were durable. It may try again, refuse the
+	// request or step down, and it must recover without a restart once saves succeed
+	// again. Use Save, which never fails, where an error would end the process.
+	TrySave(raftState, snapshot []byte) error
 }

@@ -97,6 +97,9 @@ func (c *Cluster) Features() raftiface.Features { return c.config.Implementation
 // TrailingEntries returns how many entries before a snapshot the replicas keep on purpose.
 func (c *Cluster) TrailingEntries() int { return c.config.Implementation.TrailingEntries }
 
+// HasFollowerReads reports whether the Raft declares that its followers answer reads.
+func (c *Cluster) HasFollowerReads() bool { return c.config.Implementation.Features.FollowerReads }
+
 // IsElectionsOnly reports whether the Raft has no log yet, and cannot restart.
 func (c *Cluster) IsElectionsOnly() bool { return c.config.Implementation.ElectionsOnly }
 

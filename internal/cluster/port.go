@@ -24,6 +24,7 @@ type port struct {
 	*clients.Client
 	c      *Cluster
 	target int // the replica that accepted its latest command
+	reader int // with follower reads, the replica that was asked first for its latest read
 	logged int // number of its reads from one replica that went through the log
 }
 
@@ -87,6 +88,15 @@ func (cl *port) pauseAfterRead() time.Duration {
 // certainly lost. It gives up if the result of a command stays unknown.
 func (cl *port) tryAll(op clients.Operation, timeout time.Duration) clients.Answer {
 	c := cl.c
+	if op.Kind == checker.Get && c.HasFollowerReads() {
+		cl.reader = c.NextAfter(cl.reader, 1)
+		answer, accepted := cl.tryAt(cl.reader, op, timeout)
+		if accepted {
+			return answer
+		}
+		cl.Sleep(retryAfter)
+	}
+
 	answer := clients.Answer{Outcome: checker.NeverHappened}
 	for deadline := c.Now() + timeout; answer.Outcome == checker.NeverHappened && c.Now() < deadline; {
 		var accepted bool

@@ -138,8 +138,8 @@ var faults = map[string]fault{
 	"another version": {node.Hello, instead(`{"protocol":2,"name":"n","version":"v"}`), "",
 		"protocol: expected 1, the version of the protocol, got 2"},
 	"unknown feature": {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","features":["Snapshot"]}`), "",
-		`features[0]: expected one of the features Snapshots, PreVote, CheckQuorum, ReadIndex, LeaderTransfer, ` +
-			`Membership, JointConsensus, Learners, got "Snapshot"`},
+		`features[0]: expected one of the features Snapshots, PreVote, CheckQuorum, ReadIndex, FollowerReads, ` +
+			`LeaderTransfer, Membership, JointConsensus, Learners, got "Snapshot"`},
 	"not the node's feature": {node.Hello,
 		instead(`{"protocol":1,"name":"n","version":"v","features":["UnlockedSaves"]}`), "",
 		`features[0]: expected one of the features`},

@@ -121,7 +121,7 @@ func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err e
 func featuresNamed(names []string) (features raftiface.Features, err error) {
 	var known []string
 	for field := range reflect.TypeOf(features).Fields() {
-		if field.Name != "Shutdown" { // The protocol has no request for it.
+		if field.Name != "Shutdown" && field.Name != "SaveErrors" { // The protocol has no messages for these.
 			known = append(known, field.Name)
 		}
 	}

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"slices"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -261,4 +262,37 @@ func heartbeatOutlastsTimeout(v *failureTrace) bool {
 		}
 	}
 	return false
+}
+
+// firstPoll is how long after a start the monitor has normally asked a replica for its term.
+const firstPoll = 50 * time.Millisecond
+
+// forgetsLedTerm detects [raftiface.FactForgetsLedTerm] at the last restart of a replica that is involved.
+func forgetsLedTerm(v *failureTrace) bool {
+	return slices.ContainsFunc(v.InvolvedReplicas(), func(replica int) bool {
+		led := 0 // the last term that the replica led before the restart
+		applied := 0
+		for _, e := range v.past {
+			if e.From != replica || e.At >= v.booted[replica] {
+				continue
+			}
+			led = max(led, termLedIn(e))
+			if e.Kind == trace.Applied {
+				applied = e.Index
+			}
+		}
+		restarted := v.StatusAt(min(v.now, v.booted[replica]+firstPoll))[replica]
+		return restarted.Term < led && applied <= v.logEndBefore(replica, led)
+	})
+}
+
+// termLedIn returns the term in which an event shows its replica as leader, or 0.
+func termLedIn(e trace.Event) int {
+	switch {
+	case e.Kind == trace.Accepted, e.Kind == trace.Shown && e.Leader:
+		return e.Term
+	case e.Kind == trace.Sent && e.Message.Raft != nil && e.Message.Raft.Kind == raftiface.MessageAppendEntries:
+		return e.Message.Raft.Term
+	}
+	return 0
 }

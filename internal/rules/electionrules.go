@@ -37,8 +37,11 @@ func checkRequestTerm(m *model, s sentMessage) *InvalidMessage {
 
 // checkReplyTerm checks that a replica does not accept a request whose term was already stale on arrival (§5.1).
 func checkReplyTerm(m *model, s sentMessage) *InvalidMessage {
-	// A program queues its acknowledgements, so one may answer an earlier request than the one that ends at its index.
-	isRequestUncertain := s.event.Message.Decoded != nil && s.event.Message.Request == nil
+	arrived, known := m.arrivals[s.request]
+	// Programs and Rafts that save asynchronously queue their acknowledgements, so one may answer an earlier request
+	// than the last one that ends at its index.
+	mayBeQueued := s.event.Message.Decoded != nil || arrived.at < s.event.At
+	isRequestUncertain := mayBeQueued && s.event.Message.Request == nil
 	var action string
 	switch {
 	case s.grantsVote():
@@ -49,7 +52,6 @@ func checkReplyTerm(m *model, s sentMessage) *InvalidMessage {
 		return nil
 	}
 
-	arrived, known := m.arrivals[s.request]
 	highest := m.replicas[s.from].highest
 	wasStale := known && highest.event != nil && highest.term > s.request.Term && highest.event.At < arrived.at
 	if !wasStale {
@@ -119,7 +121,10 @@ func checkOneVote(m *model, s sentMessage) *InvalidMessage {
 	if votedForWinner && given.event.At == s.event.At {
 		return nil
 	}
-	if d := s.event.Message.Decoded; d != nil && d.HasDiskError && given.candidate == s.from {
+	decoded := s.event.Message.Decoded
+	hasWon := l != nil && l.replica == s.from
+	hasDiskError := decoded != nil && decoded.HasDiskError || m.replicas[s.from].saveFailedAt > 0 && !hasWon
+	if hasDiskError && given.candidate == s.from {
 		return nil // A candidate that cannot persist its vote gives up the election.
 	}
 

@@ -83,6 +83,18 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 			s.add(trace.Sent, 4, 1, bareHeartbeat(2))
 			return s.failing(ElectionQuorum)
 		},
+		raftiface.FactTruncatesInsideSnapshot: func(s *script, hasSnapshot bool) *Result {
+			if hasSnapshot {
+				s.request(0, 2, installSnapshot(1, entry(1, 1)), yes(1))
+			} else {
+				s.request(0, 2, appendEntries(1, Entry{}, 0, 1), yes(1))
+			}
+			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+			s.request(0, 2, appendEntries(1, Entry{}, 0, 1), yes(1))
+			s.request(0, 2, appendEntries(1, entry(2, 1), 1, 1), no(1))
+			s.at -= time.Millisecond // The failure is at the sending of the reply.
+			return s.failing(AcknowledgedEntries)
+		},
 		raftiface.FactCountsNonVoters: func(s *script, learnerConfirms bool) *Result {
 			members := raftiface.AllVoters(3).WithLearner(4)
 			s.add(trace.Asked, 0, -1, nil).Members = &members

@@ -309,6 +309,27 @@ func installsOlderSnapshot(v *failureTrace) bool {
 	})
 }
 
+// truncatesInsideSnapshot detects [raftiface.FactTruncatesInsideSnapshot]. The request must have been accepted after
+// the acknowledgement that the follower contradicts.
+func truncatesInsideSnapshot(v *failureTrace) bool {
+	invalid := v.invalidMessage()
+	if invalid == nil || len(invalid.Against) == 0 {
+		return false
+	}
+	acknowledgedAt := invalid.Against[0].At
+	received := v.receivedBy(invalid.Event.From)
+
+	return slices.ContainsFunc(received, func(x *exchange) bool {
+		if !x.isAppended() || len(x.Entries) == 0 || x.end < acknowledgedAt {
+			return false
+		}
+		return slices.ContainsFunc(received, func(install *exchange) bool {
+			return install.Kind == raftiface.MessageInstallSnapshot && install.end <= x.begin &&
+				x.Prev.Index < install.Last.Index
+		})
+	})
+}
+
 // markRejections records the mechanisms that explain why a follower keeps rejecting a leader's entries.
 func (o *obstacles) markRejections(follower int, r rejectionStreak) {
 	if r.requests < manyIgnored && r.snapshots < manyIgnored || o.hasUnjustifiedRejection() {

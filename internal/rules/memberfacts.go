@@ -107,7 +107,7 @@ func formerVoterDisrupts(v *failureTrace) bool {
 }
 
 // snapshotRevertsMembers detects [raftiface.FactSnapshotRevertsMembers]. The leader must have forgotten the latest
-// configuration, and its votes must be a quorum of the previous one.
+// configuration, and its votes or acknowledgements must be a quorum of the previous one.
 func snapshotRevertsMembers(v *failureTrace) bool {
 	invalid := v.invalidMessage()
 	if invalid == nil {
@@ -121,14 +121,21 @@ func snapshotRevertsMembers(v *failureTrace) bool {
 	previous := applied[len(applied)-2]
 	current := applied[len(applied)-1]
 
-	voted := map[int]bool{leader: true}
+	request := invalid.Event.Message.Raft
+	counts := func(x *exchange) bool {
+		if v.Failure.Property == CommitQuorum {
+			return x.carriesLog() && lastOf(&x.Message).Index >= v.Rules.models[leader].claimedCommit(request)
+		}
+		return x.Kind == raftiface.MessageRequestVote
+	}
+	agreed := map[int]bool{leader: true}
 	for _, x := range v.sentBy(leader) {
-		if x.Kind == raftiface.MessageRequestVote && x.Term == invalid.Event.Message.Raft.Term && x.isAccepted() {
-			voted[x.to] = true
+		if counts(x) && x.Term == request.Term && x.isAccepted() {
+			agreed[x.to] = true
 		}
 	}
 
-	return v.hasReverted(leader, current.index) && previous.members.Quorum(func(i int) bool { return voted[i] })
+	return v.hasReverted(leader, current.index) && previous.members.Quorum(func(i int) bool { return agreed[i] })
 }
 
 // A reversion tracks whether a snapshot has made a replica forget the configuration at some index.

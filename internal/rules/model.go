@@ -72,6 +72,7 @@ type replica struct {
 	configIndex    int           // the index of the last configuration that the current instance has applied, or 0
 	compacted      int           // the index of its own last snapshot, or math.MaxInt if snapshots are invisible
 	mayBeSoleVoter bool          // it may have been the only voter, which commits without acknowledgements
+	saveFailedAt   time.Duration // when one of its saves last returned an error, or 0
 
 	claims
 	inbox

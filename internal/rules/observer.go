@@ -92,6 +92,13 @@ func (o *Observer) Add(e trace.Event) {
 	}
 }
 
+// NoteFailedSave records that a save of a replica has returned an error.
+func (o *Observer) NoteFailedSave(replica int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.checker.models[replica].replicas[replica].saveFailedAt = o.now()
+}
+
 // Subscribe passes the events of each instant to f when that instant is over, in the order of the trace. The observer
 // is locked during f, so [Ask] can safely read what f writes.
 func (o *Observer) Subscribe(f func(trace.Event)) {

@@ -11,12 +11,11 @@ import (
 // with a quorum that it has not been deposed (thesis, section 6.4). Each detector finds one flaw in that step.
 // In a [trace.Read] event, Since is the time of the call and At the time of the return.
 
-// deposedRead returns the read that failed the run, and the term that its replica led. It returns false unless the read
-// was right for that term, and missed only what a later leader has committed.
-func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
+// staleRead returns the read that failed the run.
+func (v *failureTrace) staleRead() (read trace.Event, ok bool) {
 	violation := v.violation()
 	if violation == nil {
-		return read, 0, false
+		return read, false
 	}
 	answer := violation.Facts[len(violation.Facts)-1]
 	for _, e := range v.past {
@@ -24,6 +23,16 @@ func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
 		if isAnswer && e.Since >= read.Since {
 			read = e
 		}
+	}
+	return read, read.Kind == trace.Read
+}
+
+// deposedRead returns the read that failed the run, and the term that its replica led. It returns false unless the read
+// was right for that term, and missed only what a later leader has committed.
+func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
+	read, ok = v.staleRead()
+	if !ok {
+		return read, 0, false
 	}
 
 	led := latest(v.sentBy(read.From), func(x *exchange) bool { return isReplication(&x.Message) })
@@ -38,7 +47,7 @@ func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
 	missesOwnEntry := slices.ContainsFunc(v.past, func(e trace.Event) bool {
 		return e.Kind == trace.Applied && e.From == read.From && e.At < read.Since && e.Index > read.Index
 	})
-	return read, term, read.Kind == trace.Read && wasDeposed && !missesOwnEntry
+	return read, term, wasDeposed && !missesOwnEntry
 }
 
 // countsEarlierReplies detects [raftiface.FactCountsEarlierReplies]. A reply to a request from before the read does not
@@ -168,4 +177,24 @@ func (v *failureTrace) isWithinLease(read trace.Event) bool {
 	}
 	possible := m.members.possibleFrom(v.status[leader].Applied)
 	return isQuorumOfAny(possible, wasHeard)
+}
+
+// soleVoterReadsEarly detects [raftiface.FactSoleVoterReadsEarly]. The answer must cover everything that the voter's
+// running instance had applied before the read, or else it was not even the commit index.
+func soleVoterReadsEarly(v *failureTrace) bool {
+	read, ok := v.staleRead()
+	if !ok {
+		return false
+	}
+	m := v.Rules.models[read.From]
+	members := m.members.at(read.Index)
+	if members.Joint() || len(members.Voters) != 1 {
+		return false
+	}
+
+	voter := v.StatusAt(read.Since - 1)[members.Voters[0]]
+	wasDeposed := slices.ContainsFunc(v.sent, func(x *exchange) bool {
+		return isReplication(&x.Message) && x.from != members.Voters[0] && x.Term > voter.Term
+	})
+	return voter.Applied <= read.Index && !wasDeposed
 }

@@ -29,6 +29,13 @@ func TestRules(t *testing.T) {
 		scenario func(s *script)
 	}{
 		{"no further messages", "", func(s *script) {}},
+		{"an acknowledgement that was queued before a later term", "", func(s *script) {
+			request := *appendEntries(1, entry(1, 1), 1, 1).Raft
+			s.send(0, 1, request)
+			s.send(1, 2, *requestVote(2, entry(2, 1)).Raft)
+			s.send(0, 1, request)
+			s.send(1, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
+		}},
 		{"the same vote again", "", func(s *script) { s.request(0, 1, requestVote(1, Entry{}), yes(1)) }},
 		{"a vote for a second candidate", OneVote,
 			func(s *script) { s.request(2, 1, requestVote(1, Entry{}), yes(1)) }},

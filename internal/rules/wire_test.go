@@ -139,6 +139,7 @@ func TestRulesThatBytesCannotShow(t *testing.T) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
 			s.request(1, 2, requestVote(2, entry(2, 1)), nil)
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
+			s.at -= time.Millisecond // A later datagram could have been queued, too.
 			s.send(1, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
 		}},
 	} {

@@ -53,6 +53,10 @@ const (
 	Remove Kind = "remove" // removes a Replica from the members
 )
 
+// FailDisk is for programs, and for Rafts that declare SaveErrors. It makes the Count-th write, sync or save of a
+// Replica from now fail.
+const FailDisk Kind = "fail-disk"
+
 // These kinds are for Rafts and services.
 const (
 	Grow       Kind = "grow"        // lets each snapshot count as Kilobytes KB more on links and disks
@@ -74,7 +78,6 @@ const (
 	Reset       Kind = "reset"        // resets the connections of a Replica
 	FillDisk    Kind = "fill-disk"    // leaves no space on the disk of a Replica
 	FreeDisk    Kind = "free-disk"    // reverts FillDisk
-	FailDisk    Kind = "fail-disk"    // makes the Count-th write or sync of a Replica from now fail
 	Forward     Kind = "forward"      // moves the wall clock of a Replica forward by For, and resets its speed
 	Back        Kind = "back"         // moves it back by For, and resets its speed
 	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed

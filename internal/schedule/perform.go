@@ -136,7 +136,7 @@ var actionSpecs = map[Kind]actionSpec{
 	})},
 	FailDisk: {replica: true, count: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.FailDisk(server, a.Count)
-	})},
+	}).and(onRaft(func(c *cluster.Cluster, a Action, replica int) { c.FailSave(replica, a.Count) }))},
 	Forward: {replica: true, duration: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.SetClock(server, time.Duration(a.For), normalSpeed)
 	})},

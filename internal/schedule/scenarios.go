@@ -151,6 +151,7 @@ func (s Schedule) needs() raftiface.Features {
 		Membership:     s.Members > 0 || s.hasAction(Join, Learn, Remove, Change, Destroy),
 		JointConsensus: s.hasAction(Change),
 		Learners:       s.hasAction(Learn),
+		SaveErrors:     s.System == Raft && s.hasAction(FailDisk),
 	}
 	for _, a := range s.Actions {
 		if a.Factors != nil {

@@ -44,6 +44,9 @@ func generateSwarm(system System, seed uint64, impl raftiface.Implementation) Sc
 	faultsEnd := g.Length
 	g.Length += g.tail()
 	g.addFaults(faultsEnd)
+	if impl.Features.SaveErrors && g.oneIn(2) {
+		g.addSaveErrors(faultsEnd)
+	}
 	g.addOperations()
 	s := g.finish()
 	if impl.Features.LeaderTransfer {
@@ -107,6 +110,14 @@ func (g *generator) addFaults(end Moment) {
 	interval := time.Duration(g.logUniform(40*time.Millisecond, 1200*time.Millisecond)).Round(resolution)
 	for at := g.randomDuration(interval, 2*interval); at < end; at += g.randomDuration(interval/10, 2*interval) {
 		chosen[g.rand.IntN(len(chosen))](g, at)
+	}
+}
+
+// addSaveErrors lets single saves fail at random times before end.
+func (g *generator) addSaveErrors(end Moment) {
+	gap := bounds{100 * time.Millisecond, 2 * time.Second}
+	for at := g.randomDurationIn(gap); at < end; at += g.randomDurationIn(gap) {
+		g.add(at, Action{Do: FailDisk, Replica: new(Target(g.replica())), Count: g.intIn(1, g.pace.saves)})
 	}
 }
 

@@ -21,6 +21,7 @@ type storage struct {
 	snapshot  []byte      // likewise
 	saves     int         // the number of saves by all instances
 	point     *crashPoint // the pending crash point, or nil
+	saveError *saveError  // the pending failure of a save, or nil
 
 	// These fields hold the call sites of suspicious saves, or "". They only serve to explain a failure.
 	erasedBy string // replaced the snapshot with an empty one; cleared when a snapshot is saved again

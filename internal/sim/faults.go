@@ -334,6 +334,7 @@ func (s *Sim) healAllFaults(blocked Fate) {
 	for _, n := range s.nodes {
 		n.storage.removeCrashPoint()
 		n.storage.setOnSave(nil)
+		n.storage.setSaveError(nil)
 	}
 }
 

@@ -84,8 +84,11 @@ func oneAtATime(c *cluster.Cluster) {
 			"replica %d follows replica %d, but accepts a membership change", follower, leader)
 		if c.AskChange(leader, voters(0, 1, 2, 3)) {
 			reached = true
-			c.Check(!c.AskChange(leader, voters(0, 1, 2, 4)), "replica %d accepts a second membership change, "+
-				"adding replica 4, before the first one is committed, adding replica 3", leader)
+			// The second change is a single step from the committed configuration, or from the latest one.
+			for _, to := range []raftiface.Membership{voters(0, 1, 2, 4), voters(0, 1, 2, 3, 4)} {
+				c.Check(!c.AskChange(leader, to), "replica %d accepts a second membership change, "+
+					"adding replica 4, before the first one is committed, adding replica 3", leader)
+			}
 		}
 		c.Heal()
 		c.CommitOnMembers()

@@ -75,5 +75,24 @@ func successorDemoted(c *cluster.Cluster) {
 			"after a transfer of leadership to replica %d, which became a learner before it received the request", next)
 		c.Join(next)
 	}
+	demoteBeforeTimeoutNow(c)
 	c.Require(reached, "no leader accepted a transfer to a disconnected replica")
+}
+
+// demoteBeforeTimeoutNow delays a leader's TimeoutNow until its target has become a learner. Package rules notices if
+// the learner is elected.
+func demoteBeforeTimeoutNow(c *cluster.Cluster) {
+	c.CommitOnMembers()
+	leader := c.CheckOneLeader()
+	next := without(c.Members().Voters, leader)[0]
+	delay := c.ElectionTimeout() / 2
+
+	c.SetLink(leader, next, labrpc.Conditions{Delay: delay})
+	c.Transfer(leader, next)
+	c.Sleep(c.Heartbeat() / 10)
+	c.SetNetwork(labrpc.Reliable)
+
+	c.Learn(next)
+	c.Sleep(delay)
+	c.Join(next)
 }

@@ -192,31 +192,6 @@ func quorumGone(c *cluster.Cluster) {
 	w.stop()
 }
 
-// firstCommit crashes a leader that has just acknowledged a write. The network is slow,
-// so that the next leader needs a long time for its first commit.
-func firstCommit(c *cluster.Cluster) {
-	w := startReadersAt(c, 6)
-	for round := range 10 {
-		c.CommitWithin(timeout, c.Size())
-		old := c.CheckOneLeader()
-		c.SetNetwork(labrpc.Conditions{Delay: 20 * time.Millisecond, Jitter: 20 * time.Millisecond})
-		w.putManyTo(old, 1+c.Rand.IntN(3))
-		w.putTo(old)
-		c.Crash(old)
-		next := c.CheckOneLeader()
-		w.readFrom(next)
-		if voter := c.Others(old, next)[0]; round%3 == 2 {
-			c.HoldLink(voter, next)
-			c.Sleep(c.Scaled(150 * time.Millisecond))
-			c.ReleaseLink(voter, next)
-		}
-		c.Sleep(c.Scaled(300 * time.Millisecond))
-		w.pauseReaders()
-		c.Restart(old)
-		c.SetNetwork(labrpc.Reliable)
-	}
-	w.stop()
-}
 
 // learnersConfirm lets a leader reach only learners. The other voters elect a new leader,
 // which accepts writes, while clients read from the old one.

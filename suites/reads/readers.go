@@ -103,7 +103,8 @@ func (w *workload) stop() {
 	w.c.Require(w.asked.Load(), "no client has read")
 }
 
-// checkAnswers checks that a leader answers reads without a preceding write.
+// checkAnswers checks that a leader answers reads without a preceding write. With follower reads, all other
+// connected replicas must answer, too.
 func checkAnswers(c *cluster.Cluster, since string) {
 	reader := c.NewClient()
 	answered := c.Until(c.Timeout(), func() bool {
@@ -115,6 +116,18 @@ func checkAnswers(c *cluster.Cluster, since string) {
 	})
 	c.CheckProgress(answered, "no leader has answered a read %v after %s, although clients asked again and again",
 		c.Timeout(), since)
+	if !c.HasFollowerReads() {
+		return
+	}
+
+	for _, replica := range c.AllConnected() {
+		answered := c.Until(c.Timeout(), func() bool {
+			_, ok := reader.GetFrom(replica, key(0))
+			return ok
+		})
+		c.CheckProgress(answered, "the Raft declares FollowerReads, and its leader answers reads after %s, "+
+			"but replica %d has answered none for %v", since, replica, c.Timeout())
+	}
 }
 
 func key(n int) string { return fmt.Sprintf("r%d", n%keys) }

@@ -100,6 +100,7 @@ var excludedActions = map[schedule.Kind]string{
 	schedule.Learn:      noFeature,
 	schedule.Remove:     noFeature,
 	schedule.Change:     noFeature,
+	schedule.FailDisk:   noFeature,
 }
 
 // promises are what the probes of these schedules may check. Speed and Costs give only performance warnings.
