@@ -61,12 +61,13 @@ func (q *queue) deliver(stop <-chan struct{}) {
 	}
 }
 
-// apply applies the configurations of a Ready. It returns the messages for the service: a
+// apply applies the configurations of a Ready. It queues the messages for the service: a
 // snapshot, or committed entries. It skips entries without data, such as the empty entry with
 // which a leader begins its term. The caller holds r.mu.
-func (r *Raft) apply(ready raft.Ready) []raftiface.ApplyMsg {
+func (r *Raft) apply(ready raft.Ready) {
 	var msgs []raftiface.ApplyMsg
 	if s := ready.Snapshot; !raft.IsEmptySnap(s) {
+		r.applied = s.GetMetadata().GetIndex()
 		msgs = append(msgs, raftiface.ApplyMsg{
 			SnapshotValid: true,
 			Snapshot:      s.GetData(),
@@ -76,6 +77,13 @@ func (r *Raft) apply(ready raft.Ready) []raftiface.ApplyMsg {
 		})
 	}
 	for _, e := range ready.CommittedEntries {
+		// A snapshot can overtake the apply thread. The library already uses the snapshot's configuration then, and
+		// an older change must not be applied on top of it.
+		if r.config.AsyncStorageWrites && e.GetIndex() <= r.restored {
+			continue
+		}
+
+		r.applied = e.GetIndex()
 		switch {
 		case isChange(e):
 			msgs = append(msgs, r.reconfigure(e))
@@ -87,5 +95,5 @@ func (r *Raft) apply(ready raft.Ready) []raftiface.ApplyMsg {
 			})
 		}
 	}
-	return msgs
+	r.queue.add(msgs...)
 }

@@ -1,6 +1,7 @@
 package etcdraft
 
 import (
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -89,7 +90,8 @@ func (w *rafts) boot(i int) {
 	applyCh := make(chan raftiface.ApplyMsg)
 	w.nodes[i] = w.net.Boot(i)
 	r, err := newRaft(raftiface.Env{Peers: w.nodes[i].Peers(), Me: i, Members: w.begin, Persister: w.disks[i],
-		ApplyCh: applyCh, Logf: func(string, ...any) {}}, variant{})
+		ApplyCh: applyCh, Rand: rand.New(rand.NewPCG(1, uint64(w.net.Now()))),
+		Logf: func(string, ...any) {}}, variant{})
 	require.NoError(w, err)
 	require.NoError(w, w.nodes[i].Serve(r))
 	w.rafts[i] = r

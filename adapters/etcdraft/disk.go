@@ -22,6 +22,8 @@ type disk struct {
 	base      *raftpb.SnapshotMetadata // of the latest snapshot; index 0 means none
 	snapshot  []byte                   // data of the latest snapshot
 	history   []configuration          // applied configurations since the first base
+	savedTerm int                      // the term that a restart would find
+	isDirty   bool                     // the next sync must write the persister
 }
 
 // openDisk returns the saved disk of a replica, or that of a new cluster with the given
@@ -37,12 +39,19 @@ func openDisk(persister raftiface.Persister, members raftiface.Membership, repli
 	must(d.log.ApplySnapshot(&raftpb.Snapshot{Metadata: d.base, Data: d.snapshot}))
 	d.append(image.GetEntries())
 	must(d.log.SetHardState(&raftpb.HardState{Term: image.Term, Vote: image.Vote, Commit: image.Commit}))
+	d.savedTerm = int(image.GetTerm())
 	return d, nil
 }
 
 // save stores the state, entries and snapshot of a Ready. It does not write the persister for
 // a new commit index alone, because a replica need not persist that.
 func (d *disk) save(ready raft.Ready) {
+	d.stage(ready)
+	d.sync()
+}
+
+// stage is the part of save that changes the storage in memory.
+func (d *disk) stage(ready raft.Ready) {
 	installs := !raft.IsEmptySnap(ready.Snapshot)
 	if installs {
 		must(d.log.ApplySnapshot(ready.Snapshot))
@@ -56,12 +65,12 @@ func (d *disk) save(ready raft.Ready) {
 		must(d.log.SetHardState(ready.HardState))
 	}
 	if installs || ready.MustSync {
-		d.write()
+		d.isDirty = true
 	}
 }
 
 // compact replaces the log up to index by the service's snapshot, unless the latest snapshot
-// has the same or a higher index.
+// has the same or a higher index. The next sync saves the result.
 func (d *disk) compact(index uint64, data []byte) {
 	if index <= d.base.GetIndex() {
 		return
@@ -71,7 +80,7 @@ func (d *disk) compact(index uint64, data []byte) {
 	must(d.log.Compact(index))
 	d.records.drop(int(index - d.base.GetIndex()))
 	d.base, d.snapshot = snapshot.GetMetadata(), data
-	d.write()
+	d.isDirty = true
 }
 
 // append appends entries. They replace entries from the same index on.
@@ -83,8 +92,12 @@ func (d *disk) append(entries []*raftpb.Entry) {
 	d.records.append(int(entries[0].GetIndex()-d.base.GetIndex()-1), entries)
 }
 
-// write saves log and snapshot in one step.
-func (d *disk) write() {
+// sync saves log and snapshot in one step, if they have a change that must be durable.
+func (d *disk) sync() {
+	if !d.isDirty {
+		return
+	}
+
 	state, _, err := d.log.InitialState()
 	must(err)
 	d.persister.Save(d.records.with(&raftpb.Message{
@@ -94,6 +107,8 @@ func (d *disk) write() {
 		Commit:   state.Commit,
 		Snapshot: &raftpb.Snapshot{Metadata: d.base},
 	}), d.snapshot)
+	d.savedTerm = int(state.GetTerm())
+	d.isDirty = false
 }
 
 func (d *disk) lastIndex() int {
@@ -127,7 +142,7 @@ func (d *disk) serviceIndex(index uint64) int {
 	return int(d.base.GetIndex())
 }
 
-// decodeImage returns the state that disk.write saved. If nothing is saved, it returns the
+// decodeImage returns the state that disk.sync saved. If nothing is saved, it returns the
 // state of a new cluster with the given members. For an inconsistent state it returns an
 // error, where the library would panic.
 func decodeImage(saved []byte, members raftiface.Membership, replicas int) (*raftpb.Message, error) {

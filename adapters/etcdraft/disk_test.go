@@ -100,6 +100,7 @@ func TestDiskRoundTrip(t *testing.T) {
 				index := base + 1 + random.Uint64N(last-base)
 				d.save(raft.Ready{HardState: &raftpb.HardState{Term: new(term), Commit: new(index)}})
 				d.compact(index, []byte{byte(index)})
+				d.sync()
 			}
 		case 3:
 			index := last + 1 + random.Uint64N(5)

@@ -8,14 +8,24 @@
 // The library does no I/O. It accepts ticks, messages and proposals. Each of them results in
 // a Ready: data to save, then messages to send, then entries to apply. The adapter uses the
 // library's RawNode, which has no goroutines, and guards it with a mutex. Each call handles
-// its Ready before it unlocks the mutex (see [Raft.Step]). So no call leaves work behind, and
-// calls take effect in their order.
+// its Ready before it unlocks the mutex (see [Raft.Step]). So calls take effect in their order.
+//
+// # What the seed chooses
+//
+// Each run has its own configuration (config.go; see [raftiface.Choose]):
+//
+//   - The limits on messages and bytes in flight, on the size of a message, on the entries per
+//     apply and on uncommitted entries are either generous or tiny.
+//   - With AsyncStorageWrites, saving and applying lag behind (async.go), with or without group
+//     commit. Applying a membership change sometimes takes longer than an election.
+//   - Membership changes use ConfChangeV2, always a joint configuration, or the older ConfChange.
+//   - A failure detector may call ReportUnreachable and ForgetLeader (detector.go).
 //
 // # How the adapter implements raftiface
 //
 //   - Index of Start (raft.go). The library does not return the index of a proposal.
-//     Because every call handles its Ready, the index is always the next one after the log on
-//     disk. DisableProposalForwarding keeps followers from forwarding commands.
+//     Because every call handles its Ready, the proposal is the first entry of the next
+//     one. DisableProposalForwarding keeps followers from forwarding commands.
 //   - Apply order (apply.go). A leader begins its term with an empty entry. Its index is not
 //     delivered, which raftiface allows.
 //   - Members (membership.go). The initial configuration is in the storage of each replica,
@@ -35,7 +45,7 @@
 //     mutex is never held during a send.
 //   - RPCs (wire.go). Make returns a Raft, and two of its methods are RPC handlers: Step for
 //     datagrams, and Install for snapshots.
-//   - Features (implementation.go). The library supports Snapshots, ReadIndex, Membership,
+//   - Features (implementation.go). The library supports Snapshots, ReadIndex, FollowerReads, Membership,
 //     JointConsensus and Learners, and the adapter adds Shutdown. A second variant adds PreVote,
 //     CheckQuorum and LeaderTransfer. A third one answers reads by lease.
 //
@@ -64,8 +74,9 @@
 //     transfer of leadership. If that fails, it tries again with the next entry.
 //   - The library does not repeat a lost MsgSnap. It sends nothing else to that follower before
 //     ReportSnapshot, even if the follower answers heartbeats. So the adapter sends snapshots
-//     with Call and reports the result. All other messages may be lost. The sender of a datagram
-//     does not notice a loss, so the adapter never calls ReportUnreachable.
+//     with Call and reports the result. All other messages may be lost.
+//   - With AsyncStorageWrites, the library switches to the configuration of a snapshot at once,
+//     while older changes may still wait for the apply thread. They must be skipped.
 //   - A restart panics if the saved commit index is below that of the snapshot. The adapter
 //     saves both together.
 //   - The index of a ReadState may be that of an empty entry. A service never applies that index,

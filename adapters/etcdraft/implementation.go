@@ -26,8 +26,8 @@ var timing = raftiface.Timing{
 	Heartbeat: heartbeatTicks * tickEvery,
 }
 
-// Implementation describes etcd's Raft with its default configuration, without PreVote and
-// CheckQuorum.
+// Implementation describes etcd's Raft without PreVote and CheckQuorum, which is the library's default. The seed
+// chooses its limits and how it saves and applies entries.
 func Implementation() raftiface.Implementation {
 	return describe("etcd-raft", variant{})
 }
@@ -53,7 +53,7 @@ type variant struct {
 func (v variant) features() raftiface.Features {
 	return raftiface.Features{
 		Snapshots: true, ReadIndex: true, Membership: true, JointConsensus: true, Learners: true, Shutdown: true,
-		PreVote: v.checked, CheckQuorum: v.checked, LeaderTransfer: v.checked,
+		FollowerReads: true, PreVote: v.checked, CheckQuorum: v.checked, LeaderTransfer: v.checked,
 	}
 }
 
@@ -76,25 +76,6 @@ func describe(name string, v variant) raftiface.Implementation {
 			Efficient:  true,
 			MaxMessage: 1 << 20,
 		},
-	}
-}
-
-// configure returns the library's configuration of a replica. The sizes are those of the etcd
-// server.
-func configure(env raftiface.Env, v variant, storage raft.Storage) *raft.Config {
-	return &raft.Config{
-		ID:                        nodeID(env.Me),
-		ElectionTick:              electionTicks,
-		HeartbeatTick:             heartbeatTicks,
-		Storage:                   storage,
-		MaxSizePerMsg:             512 << 10,
-		MaxInflightMsgs:           512,
-		PreVote:                   v.checked,
-		CheckQuorum:               v.checked,
-		ReadOnlyOption:            v.reads,
-		StepDownOnRemoval:         true,
-		DisableProposalForwarding: true, // Start on a follower drops the command
-		Logger:                    Logger{env.Logf},
 	}
 }
 

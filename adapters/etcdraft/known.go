@@ -42,6 +42,18 @@ var (
 		Reason: "Without CheckQuorum and PreVote, a removed replica deposes each leader. " +
 			"A large snapshot then arrives only in a later term, and the follower ignores it.",
 	}
+	soleVoterReadsEarly = raftiface.KnownIssue{
+		Fact: raftiface.FactSoleVoterReadsEarly,
+		Reason: "The only voter answers reads before it has committed an entry of its term. " +
+			"After a restart, its commit index is stale until that entry is saved.",
+		URL: "https://github.com/etcd-io/raft/blob/v3.7.0/raft.go#L1356",
+	}
+	leadsUnsavedTerm = raftiface.KnownIssue{
+		Fact:    raftiface.FactForgetsLedTerm,
+		Pattern: `elected while the write of term \d+ is still queued`,
+		Reason: "With AsyncStorageWrites, the others' votes can elect a candidate before it has saved its term. " +
+			"After a crash it has forgotten that it led this term.",
+	}
 	leaseOutlastsLeader = raftiface.KnownIssue{
 		Fact: raftiface.FactUnconfirmedRead,
 		Reason: "A leader may take two election timeouts to notice that it has lost its quorum, and answers reads " +
@@ -52,7 +64,9 @@ var (
 
 // known returns the issues that the library has in this configuration.
 func (v variant) known() []raftiface.KnownIssue {
-	known := slices.Concat(violating(stuck, "Commit Liveness", "Election Liveness"), violating(reusesID, "Panic"))
+	known := slices.Concat(violating(stuck, "Commit Liveness", "Election Liveness"), violating(reusesID, "Panic"),
+		violating(soleVoterReadsEarly, "Read Index"),
+		violating(leadsUnsavedTerm, "Term Monotonicity", "One Vote", "Leader Append-Only"))
 	if !v.checked {
 		known = slices.Concat(known,
 			violating(ignoresOlderTerm, "Progress", "Election Liveness", "Commit Liveness", "Catch-Up Liveness"),

@@ -18,22 +18,55 @@ func (r *Raft) ChangeMembership(to raftiface.Membership) (accepted bool) {
 		return false
 	}
 	r.do(func() {
-		changes := between(r.disk.membership(), to)
+		from := r.disk.membership()
+		changes := between(from, to)
 		if len(changes) == 0 { // The library would take this for a request to leave a joint configuration.
 			return
 		}
 
-		index := uint64(r.disk.lastIndex()) + 1
-		if err := r.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}); err != nil {
+		oldVoters := convert(from.Voters, func(replica int) byte { return byte(replica) }) // see restoreInitialVoter
+		if err := r.node.ProposeConfChange(r.options.changeFormat.encode(changes, oldVoters)); err != nil {
 			return // dropped
 		}
-		r.handleReady()
-		accepted = isChange(r.disk.entry(index))
+		entry := r.handleReady()
+		accepted = isChange(entry)
 	})
 	return accepted
 }
 
-func isChange(e *raftpb.Entry) bool { return e.GetType() == raftpb.EntryConfChangeV2 }
+func isChange(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
+
+// A changeFormat is one of the library's ways to propose a membership change.
+type changeFormat string
+
+const (
+	jointIfNeeded    changeFormat = "Auto"
+	alwaysJoint      changeFormat = "JointImplicit"
+	legacyIfPossible changeFormat = "V1" // as the etcd server does
+)
+
+func (f changeFormat) encode(changes []*raftpb.ConfChangeSingle, context []byte) raftpb.ConfChangeI {
+	change := &raftpb.ConfChangeV2{Changes: changes, Context: context}
+	switch {
+	case f == legacyIfPossible && len(changes) == 1:
+		return &raftpb.ConfChange{Type: changes[0].Type, NodeId: changes[0].NodeId, Context: context}
+	case f == alwaysJoint:
+		change.Transition = raftpb.ConfChangeTransitionJointImplicit.Enum()
+	}
+	return change
+}
+
+// changeIn returns the content of a configuration entry.
+func changeIn(e *raftpb.Entry) raftpb.ConfChangeI {
+	if e.GetType() == raftpb.EntryConfChange {
+		legacy := new(raftpb.ConfChange)
+		must(proto.Unmarshal(e.GetData(), legacy))
+		return legacy
+	}
+	change := new(raftpb.ConfChangeV2)
+	must(proto.Unmarshal(e.GetData(), change))
+	return change
+}
 
 // between returns the changes that lead from one configuration to another. For several changes,
 // the library uses a joint configuration and leaves it automatically.
@@ -54,12 +87,23 @@ func between(from, to raftiface.Membership) (changes []*raftpb.ConfChangeSingle)
 // reconfigure applies a configuration entry and returns the message for the service. An empty
 // change leaves a joint configuration.
 func (r *Raft) reconfigure(e *raftpb.Entry) raftiface.ApplyMsg {
-	change := new(raftpb.ConfChangeV2)
-	must(proto.Unmarshal(e.GetData(), change))
+	change := changeIn(e)
+	r.restoreInitialVoter(change.AsV2().GetContext())
 	state := r.node.ApplyConfChange(change)
 	r.disk.remember(e.GetIndex(), state)
 	return raftiface.ApplyMsg{
 		MembershipValid: true, MembershipIndex: int(e.GetIndex()), Membership: membershipOf(state),
+	}
+}
+
+// restoreInitialVoter completes the initial configuration of a replica that has lost its disk. Env.Members leaves that
+// replica out, but the library's changes are relative, so replaying the log needs the original voters. The first change
+// carries them.
+func (r *Raft) restoreInitialVoter(oldVoters []byte) {
+	me := replicaOf(r.config.ID)
+	isFirstChange := len(r.disk.history) == 1 && r.disk.history[0].index == 0
+	if isFirstChange && slices.Contains(oldVoters, byte(me)) && !r.disk.membership().Has(me) {
+		r.node.ApplyConfChange(&raftpb.ConfChange{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: new(r.config.ID)})
 	}
 }
 

@@ -1,30 +1,41 @@
 package etcdraft
 
 import (
-	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"runtime/debug"
 	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Raft is a replica. It is safe for concurrent use.
 type Raft struct {
-	peers  []raftiface.Peer
-	killed chan struct{} // closed by Kill
-	kill   sync.Once
-	queue  *queue // to the apply channel
-	config *raft.Config
+	peers   []raftiface.Peer
+	killed  chan struct{} // closed by Kill
+	kill    sync.Once
+	queue   *queue // to the apply channel
+	config  *raft.Config
+	options options
 
 	mu     sync.Mutex // guards the fields below; never held while waiting
 	node   *raft.RawNode
 	disk   *disk
 	reads  reads
 	broken error // panic of the library
+	random *rand.Rand
+
+	applied     uint64    // index of the last entry or snapshot that was applied
+	restored    uint64    // index of the last snapshot that the library accepted; it may not be saved yet
+	writes      []write   // for the append thread; a timer is running unless it is empty
+	batches     []batch   // for the apply thread; likewise
+	stalledAt   time.Time // when the apply thread last began a stall
+	ledTerm     int       // with AsyncStorageWrites, the last term that this instance has led
+	silentTicks []int     // by peer, the ticks since its last message
 }
 
 var (
@@ -48,12 +59,17 @@ func newRaft(env raftiface.Env, v variant) (*Raft, error) {
 		return nil, err
 	}
 	r := &Raft{
-		peers:  env.Peers,
-		killed: make(chan struct{}),
-		queue:  newQueue(env.ApplyCh),
-		config: config,
-		node:   node,
-		disk:   disk,
+		peers:       env.Peers,
+		killed:      make(chan struct{}),
+		queue:       newQueue(env.ApplyCh),
+		config:      config,
+		node:        node,
+		disk:        disk,
+		options:     chooseOptions(env.Chooser, config),
+		reads:       reads{waiting: map[uint64]chan<- int{}},
+		random:      env.Rand,
+		applied:     disk.base.GetIndex(),
+		silentTicks: make([]int, len(env.Peers)),
 	}
 	go r.tick()
 	go r.queue.deliver(r.killed)
@@ -67,7 +83,12 @@ func (r *Raft) tick() {
 	for {
 		select {
 		case <-ticker.C:
-			r.doSafely(func() { r.node.Tick() })
+			r.doSafely(func() {
+				r.node.Tick()
+				if r.options.detectsFailures {
+					r.detectFailures()
+				}
+			})
 		case <-r.killed:
 			return
 		}
@@ -78,14 +99,12 @@ func (r *Raft) tick() {
 func (r *Raft) Start(command any) (index, term int, isLeader bool) {
 	data := encodeCommand(command)
 	r.do(func() {
-		// Every Ready is already handled, so the log on disk is complete, and the command
-		// is the next entry.
-		next := r.disk.lastIndex() + 1
 		if err := r.node.Propose(data); err != nil {
 			return // dropped, for example because the replica is not the leader
 		}
-		index = next
-		term = r.term()
+		entry := r.handleReady()
+		index = int(entry.GetIndex())
+		term = int(entry.GetTerm())
 		isLeader = true
 	})
 	return index, term, isLeader
@@ -141,6 +160,10 @@ func (r *Raft) GetState() (term int, isLeader bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.panicIfBroken()
+	// A term that is still being saved does not count yet, unless the library has acted as its leader.
+	if settled := max(r.disk.savedTerm, r.ledTerm); len(r.writes) > 0 && settled < r.term() {
+		return settled, false
+	}
 	return r.term(), r.node.BasicStatus().RaftState == raft.StateLeader
 }
 
@@ -149,7 +172,15 @@ func (r *Raft) term() int { return int(r.node.BasicStatus().GetTerm()) }
 
 // Snapshot implements [raftiface.Snapshotter].
 func (r *Raft) Snapshot(index int, snapshot []byte) {
-	r.do(func() { r.disk.compact(uint64(index), snapshot) })
+	compact := func() { r.disk.compact(uint64(index), snapshot) }
+	r.do(func() {
+		if r.config.AsyncStorageWrites { // The commit index that covers the snapshot may still be queued.
+			r.queueWrite(write{stage: compact})
+			return
+		}
+		compact()
+		r.disk.sync()
+	})
 }
 
 // Kill implements [raftiface.Raft].
@@ -199,23 +230,29 @@ func (r *Raft) doSafely(f func()) {
 	r.do(f)
 }
 
-// handleReady handles the node's Readys until it has none: it saves, then sends, then applies.
-// The caller holds r.mu.
-func (r *Raft) handleReady() {
-	var readable []raft.ReadState
+// handleReady handles the node's Readys until it has none. It returns the first entry that the library has appended
+// since the previous call, or nil. The caller holds r.mu.
+func (r *Raft) handleReady() (appended *raftpb.Entry) {
 	for r.node.HasReady() {
 		ready := r.node.Ready()
-		r.disk.save(ready)
-		for _, m := range ready.Messages {
-			r.send(m)
+		if appended == nil && len(ready.Entries) > 0 {
+			appended = ready.Entries[0]
 		}
-		r.queue.add(r.apply(ready)...)
-		readable = append(readable, ready.ReadStates...)
+		r.restored = max(r.restored, ready.Snapshot.GetMetadata().GetIndex())
+		r.reads.confirmed = append(r.reads.confirmed, ready.ReadStates...)
+
+		if r.config.AsyncStorageWrites {
+			r.noteElection(ready.SoftState)
+			r.route(ready.Messages)
+			continue
+		}
+		r.disk.save(ready)
+		r.route(ready.Messages)
+		r.apply(ready)
 		r.node.Advance(ready)
 	}
-	for _, s := range readable {
-		r.reads.answer(binary.BigEndian.Uint64(s.RequestCtx), r.disk.serviceIndex(s.Index))
-	}
+	r.answerReads()
+	return appended
 }
 
 // must panics if the library reports misuse.
@@ -251,61 +288,3 @@ func (l Logger) Fatalf(format string, v ...any) { l.Panicf(format, v...) }
 
 func (l Logger) Panic(v ...any)                 { panic(fmt.Sprint(v...)) }
 func (l Logger) Panicf(format string, v ...any) { panic(fmt.Sprintf(format, v...)) }
-
-// readTimeout is how long a read waits for a quorum to confirm the leader. It is long enough
-// for several lost heartbeats.
-const readTimeout = time.Second
-
-// reads has the calls of ReadIndex that wait for an answer, by their context. The library never
-// answers them if the leader steps down.
-type reads struct {
-	next    uint64
-	waiting map[uint64]chan<- int
-}
-
-// add returns the context for a new read. The channel for the answer must have a buffer.
-func (rs *reads) add(answer chan<- int) (context uint64) {
-	if rs.waiting == nil {
-		rs.waiting = map[uint64]chan<- int{}
-	}
-	rs.next++
-	rs.waiting[rs.next] = answer
-	return rs.next
-}
-
-// answer sends an index to the read with a context, unless that read has timed out.
-func (rs *reads) answer(context uint64, index int) {
-	if answer, ok := rs.waiting[context]; ok {
-		answer <- index
-		delete(rs.waiting, context)
-	}
-}
-
-// ReadIndex implements [raftiface.ReadIndexer]. The library's default, ReadOnlySafe, needs a round
-// of heartbeats for each answer and no clock. The library could forward the requests of a
-// follower, but the adapter refuses them.
-func (r *Raft) ReadIndex() (index int, ok bool) {
-	answer := make(chan int, 1)
-	var context uint64
-	r.do(func() {
-		if r.node.BasicStatus().RaftState == raft.StateLeader {
-			context = r.reads.add(answer)
-			r.node.ReadIndex(binary.BigEndian.AppendUint64(nil, context))
-		}
-	})
-	if context == 0 {
-		return 0, false
-	}
-	timer := time.NewTimer(readTimeout)
-	defer timer.Stop()
-	select {
-	case index = <-answer:
-		return index, true
-	case <-timer.C:
-	case <-r.killed:
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.reads.waiting, context)
-	return 0, false
-}

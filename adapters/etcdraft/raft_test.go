@@ -240,8 +240,9 @@ func TestReadIndex(t *testing.T) {
 			require.Equal(t, last, index)
 			for _, r := range w.rafts {
 				if r != leader {
-					_, ok = r.ReadIndex()
-					require.False(t, ok, "a follower answered a read")
+					index, ok = r.ReadIndex()
+					require.True(t, ok, "a follower asks its leader")
+					require.Equal(t, last, index)
 				}
 			}
 		})

@@ -40,7 +40,7 @@ type Received struct{}
 // The library tolerates lost messages, except for snapshots. While a snapshot is in flight, it
 // sends nothing else to the follower until ReportSnapshot. So snapshots are sent with Call, which
 // always returns, and all other messages are datagrams. The sender of a datagram does not notice
-// a loss, so send never calls ReportUnreachable. The follower's answer to the next heartbeat shows
+// a loss, so only the failure detector reports one. The follower's answer to the next heartbeat shows
 // which entries it lacks.
 func (r *Raft) send(m *raftpb.Message) {
 	message := encode(m)
@@ -66,13 +66,14 @@ func (r *Raft) send(m *raftpb.Message) {
 func (r *Raft) Step(message *Message) {
 	m := message.decode()
 	r.do(func() {
+		r.silentTicks[replicaOf(m.GetFrom())] = 0
 		// The library returns an error for messages that it ignores, such as a forwarded
 		// proposal.
 		_ = r.node.Step(m)
 	})
 }
 
-// Install handles a snapshot. It replies when the snapshot is saved.
+// Install handles a snapshot. It replies when the library has received it.
 //
 // The library ignores a snapshot whose configuration does not include this replica. It expects
 // that a leader takes a new snapshot when it sends one. Here, the latest snapshot may be older
@@ -82,7 +83,13 @@ func (r *Raft) Install(message *Message, _ *Received) {
 	r.do(func() {
 		_ = r.node.Step(m)
 		members := membershipOf(m.GetSnapshot().GetMetadata().GetConfState())
-		if !members.Has(replicaOf(r.config.ID)) && r.ignored(m) {
+		if members.Has(replicaOf(r.config.ID)) {
+			return
+		}
+
+		r.handleReady()
+		r.finishWrites(len(r.writes)) // The decision needs the whole log.
+		if r.ignored(m) {
 			r.startFrom(m.GetSnapshot())
 		}
 	})
@@ -104,7 +111,8 @@ func (r *Raft) startFrom(s *raftpb.Snapshot) {
 	state.Commit = s.GetMetadata().Index
 	installs := raft.Ready{HardState: state, Snapshot: s}
 	r.disk.save(installs)
-	r.queue.add(r.apply(installs)...)
+	r.apply(installs)
+	r.batches = nil
 	node, err := raft.NewRawNode(r.config)
 	must(err)
 	r.node = node

@@ -2,7 +2,8 @@ package libraries
 
 import "testing"
 
-// shieldableBugs are bugs of etcd-io/raft that its adapter would hide if it made the library's decisions itself.
+// shieldableBugs are bugs of etcd-io/raft that its adapter would hide if it made the library's decisions itself,
+// or used only one configuration.
 var shieldableBugs = []bug{
 	{
 		name: "follower ignores every snapshot",
@@ -24,6 +25,55 @@ var shieldableBugs = []bug{
 		old:  "if alreadyPending {",
 		new:  "if alreadyPending && false {",
 		run:  "TestRaftWithPreVote/membership/OneAtATime",
+	},
+	{
+		name: "window of messages does not wrap",
+		file: "tracker/inflights.go",
+		old:  "next -= size",
+		new:  "",
+		run:  "TestRaftWithPreVote/election/LongerOlderLog",
+	},
+	{
+		name: "bytes in flight are never released",
+		file: "tracker/inflights.go",
+		old:  "in.bytes -= bytes",
+		new:  "",
+		run:  "TestRaftWithPreVote/election/Bridge",
+	},
+	{
+		name: "saved entries never become stable",
+		file: "raft.go",
+		old:  "r.raftLog.stableTo(entryID{term: m.GetLogTerm(), index: m.GetIndex()})",
+		new:  "",
+		run:  "TestRaftWithPreVote/election/ReElection",
+	},
+	{
+		name: "read before the first commit",
+		file: "raft.go",
+		old:  "if !r.committedEntryInCurrentTerm() {",
+		new:  "if false {",
+		run:  "TestRaftWithPreVote/reads/FirstCommit",
+	},
+	{
+		name: "postponed reads are never answered",
+		file: "raft.go",
+		old:  "releasePendingReadIndexMessages(r)",
+		new:  "",
+		run:  "TestRaftWithPreVote/reads/FirstCommit",
+	},
+	{
+		name: "follower drops the answer to its read",
+		file: "raft.go",
+		old:  "case pb.MsgReadIndexResp:",
+		new:  "case pb.MsgReadIndexResp: return nil",
+		run:  "TestRaftWithPreVote/reads/Idle",
+	},
+	{
+		name: "learner obeys TimeoutNow",
+		file: "raft.go",
+		old:  "if !r.promotable() {",
+		new:  "if false {",
+		run:  "TestRaftWithPreVote/membership/SuccessorDemoted",
 	},
 }
 
