@@ -53,20 +53,34 @@ func (d *disk) read() state {
 	return d.state
 }
 
+// These name the first argument of [disk.change].
+const (
+	mayFail    = true
+	neverFails = false
+)
+
 // change calls modify with a copy of the state and saves the result. It saves nothing if modify
-// returns false.
-func (d *disk) change(modify func(*state) bool) {
+// returns false. After an error, the state is unchanged.
+func (d *disk) change(isFallible bool, modify func(*state) bool) error {
 	d.writing <- struct{}{}
 	defer func() { <-d.writing }()
 	s := d.read()
 	if !modify(&s) {
-		return
+		return nil
 	}
 	d.buffer = s.append(d.buffer[:0])
-	d.persister.Save(d.buffer, s.snapshot.content)
+	if p, ok := d.persister.(raftiface.FalliblePersister); ok && isFallible {
+		if err := p.TrySave(d.buffer, s.snapshot.content); err != nil {
+			return err
+		}
+	} else {
+		d.persister.Save(d.buffer, s.snapshot.content)
+	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.state = s
+	return nil
 }
 
 // append encodes the state without the snapshot's content.

@@ -10,6 +10,14 @@
 // adapter implements these five in the same way as the implementations that are usually used with
 // the library. So problems with those also occur here.
 //
+// # What the seed chooses
+//
+// Each run has its own configuration (see [raftiface.Choose]): MaxAppendEntries and TrailingLogs,
+// whether the transport has pipelines and a fast path for heartbeats, whether it truncates the first
+// snapshot that a replica receives, whether the FSM takes batches, whether the log store is
+// monotonic, and whether it is slow enough for group commits. BatchApplyCh stays off, because
+// Start could neither withdraw a queued command nor learn its index while the disk hangs.
+//
 // # How the adapter implements raftiface
 //
 //   - Index of Start (starts.go, raft.go). The library returns the index of a command only after
@@ -22,7 +30,8 @@
 //   - Restart (fsm.go). The library delivers all entries after its snapshot again when a leader
 //     has committed an entry.
 //   - Persistence (disk.go). The three stores share one disk, and each of their changes is one
-//     Save. A crash may happen between any two of them. Readers only see saved data.
+//     Save. A crash may happen between any two of them. Readers only see saved data. Every
+//     change can fail, except for that of the term, where the library would panic.
 //   - Snapshots (snapshot.go, fsm.go): see below.
 //   - Kill (raft.go). Kill closes a channel for which the transport, the pipelines and the FSM
 //     wait. It shuts the library down without waiting. The library's shutdown does not close the
@@ -81,7 +90,7 @@
 //   - NewRaft saves the term that it has just read. The store does not save unchanged values,
 //     because Make must not wait for the disk.
 //   - A follower rejects entries after its own snapshot if its log has no earlier entries
-//     (TrailingLogs is 0 here). See known.go.
+//     (TrailingLogs is tiny here). See known.go.
 //   - The library treats failed requests of a pipeline like answered ones. It stops reading
 //     replies after a rejection. If it still sends requests then, both sides may wait for each
 //     other forever, while heartbeats continue: hashicorp/raft issue 612. The adapter's pipeline

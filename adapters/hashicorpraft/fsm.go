@@ -58,6 +58,23 @@ func (f *fsm) StoreConfiguration(index uint64, configuration raft.Configuration)
 	f.take(entry{index: index, configuration: &configuration})
 }
 
+// batchingFSM is an fsm that receives committed entries in batches.
+type batchingFSM struct{ *fsm }
+
+var _ raft.BatchingFSM = batchingFSM{}
+
+// ApplyBatch implements [raft.BatchingFSM]. The library then passes configurations in the batch, too.
+func (f batchingFSM) ApplyBatch(logs []*raft.Log) []any {
+	for _, log := range logs {
+		if log.Type == raft.LogConfiguration {
+			f.StoreConfiguration(log.Index, raft.DecodeConfiguration(log.Data))
+		} else {
+			f.Apply(log)
+		}
+	}
+	return make([]any, len(logs))
+}
+
 func (f *fsm) take(e entry) {
 	<-f.caughtUp
 	f.mu.Lock()

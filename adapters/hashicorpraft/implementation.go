@@ -9,14 +9,16 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Implementation describes the library with its defaults, which include pre-vote.
+// Implementation describes the library with pre-vote, which is its default. The seed chooses its limits, and
+// the optional capabilities of its transport, log store and FSM.
 func Implementation() raftiface.Implementation {
 	return raftiface.Implementation{
 		Name: "hashicorp/raft", Version: version(),
-		Make: maker(func(*raft.Config) {}),
+		Make:            maker(chooseTrailingLogs),
+		TrailingEntries: fewTrailingLogs,
 		Features: raftiface.Features{
 			Snapshots: true, PreVote: true, CheckQuorum: true, ReadIndex: true, LeaderTransfer: true,
-			Membership: true, Learners: true, Shutdown: true,
+			Membership: true, Learners: true, Shutdown: true, SaveErrors: true,
 		},
 		Options: raftiface.Options{
 			Timing:        raftiface.Timing{Election: 5 * time.Second, Heartbeat: 100 * time.Millisecond},
@@ -32,7 +34,10 @@ func WithoutPreVote() raftiface.Implementation {
 	impl := Implementation()
 	impl.Name += " without pre-vote"
 	impl.Features.PreVote = false
-	impl.Make = maker(func(config *raft.Config) { config.PreVoteDisabled = true })
+	impl.Make = maker(func(config *raft.Config, c raftiface.Chooser) {
+		chooseTrailingLogs(config, c)
+		config.PreVoteDisabled = true
+	})
 	return impl
 }
 
@@ -42,23 +47,23 @@ func WithTrailingLogs() raftiface.Implementation {
 	const entries = 128
 	impl := Implementation()
 	impl.Name += " with trailing logs"
-	impl.Make = maker(func(c *raft.Config) { c.TrailingLogs = entries })
+	impl.Make = maker(func(config *raft.Config, _ raftiface.Chooser) { config.TrailingLogs = entries })
 	impl.TrailingEntries = entries
 	return impl
 }
 
 // maker returns a Make for a variant of the configuration.
-func maker(vary func(*raft.Config)) func(raftiface.Env) (raftiface.Raft, error) {
+func maker(vary func(*raft.Config, raftiface.Chooser)) func(raftiface.Env) (raftiface.Raft, error) {
 	return func(env raftiface.Env) (raftiface.Raft, error) {
 		config := configuration(env)
-		vary(config)
+		vary(config, env.Chooser)
 		return start(env, config)
 	}
 }
 
 // configuration returns the library's defaults with four changes. Timeouts are half as long, to
 // match the delays in the suites. The library takes snapshots only when the service provides its
-// state. It keeps no entries before a snapshot, because the suites check that logs shrink. A leader
+// state. The seed chooses the size of a batch. A leader
 // that removes itself continues to run.
 func configuration(env raftiface.Env) *raft.Config {
 	config := raft.DefaultConfig()
@@ -68,7 +73,14 @@ func configuration(env raftiface.Env) *raft.Config {
 	config.LeaderLeaseTimeout /= 2
 	config.SnapshotInterval = 1000 * time.Hour
 	config.SnapshotThreshold = math.MaxUint64
-	config.TrailingLogs = 0
+	config.MaxAppendEntries = raftiface.Choose(env.Chooser, "MaxAppendEntries", config.MaxAppendEntries, 16, 3)
 	config.ShutdownOnRemove = false
 	return config
+}
+
+// fewTrailingLogs is so small that a lagging follower still needs a snapshot.
+const fewTrailingLogs = 2
+
+func chooseTrailingLogs(config *raft.Config, c raftiface.Chooser) {
+	config.TrailingLogs = raftiface.Choose[uint64](c, "TrailingLogs", 0, fewTrailingLogs)
 }

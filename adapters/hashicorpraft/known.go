@@ -63,6 +63,13 @@ var (
 			"and rejects the entries that follow",
 		URL: "https://github.com/hashicorp/raft/issues/697",
 	}
+	truncatesAtTrailingLog = raftiface.KnownIssue{
+		Fact:    raftiface.FactTruncatesInsideSnapshot,
+		Pattern: `clearing log suffix`,
+		Reason: "a follower that installs a snapshot keeps conflicting entries before it as trailing logs, " +
+			"so a delayed request finds a conflict there and removes acknowledged entries",
+		URL: installsOlderSnapshot.URL,
+	}
 	obeysLateTimeoutNow = raftiface.KnownIssue{
 		Fact: raftiface.FactObeysLateTimeoutNow,
 		Reason: "TimeoutNow has no term, so a replica obeys a delayed request in any role, " +
@@ -84,7 +91,7 @@ var (
 	snapshotRevertsMembers = raftiface.KnownIssue{
 		Fact: raftiface.FactSnapshotRevertsMembers,
 		Reason: "a follower that installs a snapshot takes its configuration, but keeps a later one in the log " +
-			"without using it again, so a removed server can be elected",
+			"without using it again, so a removed server can be elected, or count towards a commit",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1960",
 	}
 	rejectsUnknownCandidates = raftiface.KnownIssue{
@@ -158,6 +165,12 @@ var (
 		Reason:  pipelineBlocks.Reason + ", so Shutdown waits for ever",
 		URL:     pipelineBlocks.URL,
 	}
+	keepsHalfAVote = raftiface.KnownIssue{
+		Pattern: `(?s)failed to persist vote.*duplicate requestVote from`,
+		Reason: "a vote takes two writes, so if the second one fails, the candidate of an earlier term " +
+			"gets the vote as a duplicate, without a comparison of the logs",
+		URL: "https://github.com/hashicorp/raft/issues/661",
+	}
 	transferLeaks = raftiface.KnownIssue{
 		// The transfer leaks together with the goroutine that waits for it. Either one alone is another bug.
 		Pattern: `\.leaderLoop\.func\d+\n.*\.leadershipTransfer$`,
@@ -175,6 +188,8 @@ var known = slices.Concat(
 	violating(slowHeartbeatKeepsLeader, "Election Liveness", "Commit Liveness"),
 	violating(appendsInSuccessorsTerm, "State Machine Safety"),
 	violating(sendsNewerEntries, "Term Update", "Leader Append-Only"),
+	violating(keepsHalfAVote, "Persist Before Reply", "Election Restriction"),
+	violating(truncatesAtTrailingLog, "Acknowledged Entries"),
 	violating(slowBacktracking, "Efficiency"),
 	violating(backsOff, "Recovery Time"),
 	violating(pipelineBlocks, "Catch-Up Liveness", "Commit Liveness", "Progress"),
@@ -187,7 +202,7 @@ var known = slices.Concat(
 	violating(rejectsFirstEntries, "Catch-Up Liveness", "Commit Liveness"),
 	violating(countsEarlierReplies, "Read Index"),
 	violating(countsNonVoters, "Read Index"),
-	violating(snapshotRevertsMembers, "Election Quorum"),
+	violating(snapshotRevertsMembers, "Election Quorum", "Commit Quorum"),
 	// After a delay before a lock, a request for votes is valid, and only the end of the leadership shows the bug.
 	violating(obeysLateTimeoutNow, "Election Timeout", "Progress"),
 	violating(forgetsTimeoutNow, "Progress"),

@@ -21,12 +21,11 @@ type members struct {
 
 // ChangeMembership implements [raftiface.MembershipChanger]. If another change is not committed
 // yet, the library would wait. The adapter sets a short timeout, so that the library accepts the
-// change at once or refuses it. The change starts from the configuration that the FSM applied
-// last.
+// change at once or refuses it. The change starts from the latest configuration, committed or not.
 func (r *Raft) ChangeMembership(to raftiface.Membership) bool {
-	from := r.fsm.members()
+	from := r.latestMembers()
 	replica, ok := soleDifference(membershipOf(from.servers), to)
-	if !ok || from.index == 0 || r.raft.State() != raft.Leader {
+	if !ok || from.index == 0 {
 		return false
 	}
 	placed, ok := r.starts.beginChange()
@@ -36,6 +35,24 @@ func (r *Raft) ChangeMembership(to raftiface.Membership) bool {
 	defer r.starts.end(changeMark)
 	_, ok = r.placeOf(r.request(replica, from, to), placed)
 	return ok
+}
+
+// latestMembers returns the last configuration in the log, or else the applied one. The library's GetConfiguration
+// lacks the index.
+func (r *Raft) latestMembers() members {
+	log := r.node.disk.read().log
+	applied := r.fsm.members()
+	for _, index := range slices.Backward(log.indexes) {
+		if index <= applied.index {
+			break
+		}
+		var entry raft.Log
+		err := log.get(index, &entry)
+		if err == nil && entry.Type == raft.LogConfiguration {
+			return members{index, raft.DecodeConfiguration(entry.Data)}
+		}
+	}
+	return applied
 }
 
 // request asks the library to change the membership of one replica.

@@ -22,7 +22,14 @@ func newNode(env raftiface.Env) (*Node, error) {
 		return nil, err
 	}
 	stop := make(chan struct{})
-	return &Node{&transport{peers: env.Peers, me: env.Me, consumer: make(chan raft.RPC), stop: stop}, disk, stop}, nil
+	t := &transport{
+		peers: env.Peers, me: env.Me, consumer: make(chan raft.RPC), stop: stop,
+
+		pipelines:      raftiface.Choose(env.Chooser, "Pipelining", true, false),
+		fastHeartbeats: raftiface.Choose(env.Chooser, "HeartbeatFastPath", true, true, false),
+		truncates:      raftiface.Choose(env.Chooser, "TruncatedSnapshots", false, false, true),
+	}
+	return &Node{transport: t, disk: disk, stop: stop}, nil
 }
 
 // logWriter writes each line to a replica's log.

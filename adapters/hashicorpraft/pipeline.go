@@ -26,6 +26,10 @@ type pipeline struct {
 
 // AppendEntriesPipeline implements [raft.Transport].
 func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+	if !t.pipelines {
+		return nil, raft.ErrPipelineReplicationNotSupported
+	}
+
 	p := &pipeline{
 		send: func(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 			return t.AppendEntries(id, target, args, resp)

@@ -1,6 +1,7 @@
 package hashicorpraft
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"sync"
@@ -23,6 +24,7 @@ type Raft struct {
 	transfer  atomic.Bool   // whether a transfer is pending
 	snapshots chan struct{} // wakes takeSnapshots
 	kill      sync.Once
+	broken    atomic.Pointer[error] // the first mistake that checkSnapshot found
 }
 
 var (
@@ -51,8 +53,19 @@ func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 	if err := bootstrap(config, disk, r.node.transport, env); err != nil {
 		return nil, err
 	}
-	r.raft, err = raft.NewRaft(config, r.fsm, logStore{disk, r.starts.stored}, stableStore{disk}, snapshotStore{disk},
-		r.node.transport)
+
+	var machine raft.FSM = r.fsm
+	if raftiface.Choose(env.Chooser, "BatchingFSM", false, true) {
+		machine = batchingFSM{r.fsm}
+	}
+	logs := logStore{
+		disk:        disk,
+		stored:      r.starts.stored,
+		lag:         raftiface.Choose(env.Chooser, "StoreLogsLag", 0, 0, time.Millisecond),
+		isMonotonic: raftiface.Choose(env.Chooser, "MonotonicLogStore", false, false, true),
+	}
+	snapshots := snapshotStore{disk: disk, closing: r.checkSnapshot}
+	r.raft, err = raft.NewRaft(config, machine, logs, stableStore{disk}, snapshots, r.node.transport)
 	if err != nil {
 		return nil, fmt.Errorf("hashicorpraft: start: %w", err)
 	}
@@ -75,15 +88,14 @@ func bootstrap(config *raft.Config, d *disk, t raft.Transport, env raftiface.Env
 	}
 	members := configurationOf(env.Members)
 	err = raft.BootstrapCluster(config, logStore{disk: draft}, stableStore{draft},
-		snapshotStore{draft}, t, members)
+		snapshotStore{disk: draft}, t, members)
 	if err != nil {
 		return fmt.Errorf("hashicorpraft: bootstrap: %w", err)
 	}
-	d.change(func(s *state) bool {
+	return d.change(neverFails, func(s *state) bool {
 		*s = draft.read()
 		return true
 	})
-	return nil
 }
 
 // memory is a persister that stores nothing.
@@ -101,6 +113,10 @@ func (r *Raft) Receivers() []any { return []any{r.node} }
 // GetState implements [raftiface.Raft]. The library returns term and role separately, so GetState
 // repeats the calls until the term is the same before and after.
 func (r *Raft) GetState() (term int, isLeader bool) {
+	if err := r.broken.Load(); err != nil {
+		panic(*err)
+	}
+
 	for before := r.currentTerm(); ; {
 		leader := r.raft.State() == raft.Leader
 		now := r.currentTerm()
@@ -112,15 +128,12 @@ func (r *Raft) GetState() (term int, isLeader bool) {
 }
 
 // startTimeout is how long Start and ChangeMembership wait until the library's main goroutine
-// accepts a request, and again until it stores the entry. In virtual time, both happen at once,
+// accepts a request. In virtual time, that happens at once,
 // after a short delay before a lock, or not at all if that goroutine is blocked.
 const startTimeout = 40 * time.Millisecond
 
 // Start implements [raftiface.Raft]. A leader that waits for its disk refuses commands.
 func (r *Raft) Start(cmd any) (index, term int, isLeader bool) {
-	if r.raft.State() != raft.Leader {
-		return 0, 0, false
-	}
 	mark, placed := r.starts.begin()
 	defer r.starts.end(mark)
 	future := r.raft.ApplyLog(raft.Log{Data: encodeCommand(cmd), Extensions: mark}, startTimeout)
@@ -131,20 +144,14 @@ func (r *Raft) Start(cmd any) (index, term int, isLeader bool) {
 // placeOf returns the index and term of the entry for a request. It returns false if the library
 // has refused the request.
 func (r *Raft) placeOf(future raft.Future, placed <-chan place) (p place, ok bool) {
-	select {
-	case p := <-placed:
-		return p, true
-	case <-time.After(startTimeout):
-	}
-	// The library has refused the request, and the future has an error. During long delays, the
-	// library may only be slow. Then Error waits until the entry is committed, which may be never.
+	// The future of an accepted request ends only when the entry is committed, which may be never.
 	ended := make(chan error, 1)
 	go func() { ended <- r.await(future) }()
 	select {
 	case p := <-placed:
 		return p, true
 	case err := <-ended:
-		if err != nil {
+		if err != nil && !errors.Is(err, raft.ErrNotLeader) {
 			r.logf("not appended: %v", err)
 		}
 	}
@@ -156,8 +163,9 @@ func (r *Raft) placeOf(future raft.Future, placed <-chan place) (p place, ok boo
 	}
 }
 
-// TransferLeadership implements [raftiface.LeaderTransferrer]. The library reports impossible
-// transfers only in the future, and accepts non-voters. So this method checks the request itself.
+// TransferLeadership implements [raftiface.LeaderTransferrer]. The result is due at once, but the library's future
+// does not tell an accepted request from a queued one before the transfer has ended. The library also leaves it to its
+// caller to pick a voter. So this method, unlike the others, checks the request itself.
 func (r *Raft) TransferLeadership(to int) bool {
 	members := membershipOf(r.raft.GetConfiguration().Configuration())
 	if r.raft.State() != raft.Leader || to == r.node.transport.me || !members.Votes(to) ||
@@ -196,6 +204,21 @@ func (r *Raft) takeSnapshots() {
 		case <-r.node.stop:
 			return
 		}
+	}
+}
+
+// checkSnapshot compares the index and term under which the library stores a snapshot with the snapshot's last entry.
+// The service never sees this metadata, because the FSM delivers its own. A panic on the library's goroutine would end
+// the process, so the next GetState reports a mistake.
+func (r *Raft) checkSnapshot(meta *raft.SnapshotMeta, s snapshot) {
+	term := s.term // It is 0 for a configuration.
+	if n := len(s.tail); n > 0 {
+		term = s.tail[n-1].term
+	}
+	if meta.Index != s.last() || term != 0 && meta.Term != term {
+		err := fmt.Errorf("the library stores a snapshot as index %d of term %d, but it ends with index %d of term %d",
+			meta.Index, meta.Term, s.last(), term)
+		r.broken.CompareAndSwap(nil, &err)
 	}
 }
 

@@ -13,9 +13,6 @@ const readTimeout = time.Second
 // ReadIndex implements [raftiface.ReadIndexer] as the library recommends: with the commit index,
 // if it belongs to the current term, and VerifyLeader.
 func (r *Raft) ReadIndex() (index int, ok bool) {
-	if r.raft.State() != raft.Leader {
-		return 0, false
-	}
 	term, commit := r.currentTerm(), r.raft.CommitIndex()
 	delivered, of := r.node.disk.read().deliveredUpTo(commit)
 	if of != term || !r.verify() || r.currentTerm() != term {

@@ -74,7 +74,12 @@ func (n *Node) TimeoutNow(args *raft.TimeoutNowRequest, reply *TimeoutNowReply) 
 
 // InstallSnapshot is an RPC handler.
 func (n *Node) InstallSnapshot(args *InstallSnapshotArgs, reply *InstallSnapshotReply) {
-	reply.Failure = handle(n.transport, &args.Request, bytes.NewReader(args.Data), &reply.Response)
+	data := args.Data
+	received := n.transport.snapshots.Add(1)
+	if n.transport.truncates && received == 1 && len(data) > 0 {
+		data = data[:len(data)-1]
+	}
+	reply.Failure = handle(n.transport, &args.Request, bytes.NewReader(data), &reply.Response)
 }
 
 // handle passes a message to the library and waits for its response, or until the replica is

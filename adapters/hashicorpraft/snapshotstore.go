@@ -11,7 +11,10 @@ import (
 
 // snapshotStore stores the latest snapshot. A snapshot is visible after its sink is closed and
 // saved.
-type snapshotStore struct{ disk *disk }
+type snapshotStore struct {
+	disk    *disk
+	closing func(*raft.SnapshotMeta, snapshot) // sees each snapshot before it is saved; may be nil
+}
 
 var _ raft.SnapshotStore = snapshotStore{}
 
@@ -85,14 +88,16 @@ func (s *sink) Close() error {
 		return err
 	}
 	s.meta.Size = int64(s.buffer.Len())
-	s.store.disk.change(func(st *state) bool {
+	if s.store.closing != nil {
+		s.store.closing(s.meta, content)
+	}
+	return s.store.disk.change(mayFail, func(st *state) bool {
 		if st.meta != nil && newer(st.meta, s.meta) {
 			return false
 		}
 		st.meta, st.snapshot = s.meta, content
 		return true
 	})
-	return nil
 }
 
 // newer reports whether snapshot a is newer than b.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"maps"
+	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -16,7 +18,10 @@ var _ raft.StableStore = stableStore{}
 // Set implements [raft.StableStore]. It does not save unchanged values, because NewRaft writes
 // the term that it has just read, and Make must not wait for the disk.
 func (s stableStore) Set(key, val []byte) error {
-	s.disk.change(func(st *state) bool {
+	// The library deliberately panics if it cannot save its term. That is a crash before a save, which is tested
+	// anyway.
+	isFallible := string(key) != "CurrentTerm"
+	return s.disk.change(isFallible, func(st *state) bool {
 		if old, ok := st.values[string(key)]; ok && bytes.Equal(old, val) {
 			return false
 		}
@@ -24,7 +29,6 @@ func (s stableStore) Set(key, val []byte) error {
 		st.values[string(key)] = bytes.Clone(val)
 		return true
 	})
-	return nil
 }
 
 // Get implements [raft.StableStore].
@@ -52,9 +56,21 @@ func (s stableStore) GetUint64(key []byte) (uint64, error) {
 type logStore struct {
 	disk   *disk
 	stored func([]*raft.Log)
+	// lag is the time that StoreLogs takes. Commands queue up meanwhile, and the library commits them as a group.
+	lag         time.Duration
+	isMonotonic bool
 }
 
 var _ raft.LogStore = logStore{}
+
+// IsMonotonic implements [raft.MonotonicLogStore]. The library asks after it has installed a snapshot, and then
+// deletes the whole log. If the log was longer than the snapshot, the library later panics on its own goroutine, which
+// would end a plain go test. So the store denies being monotonic in just that case. See docs/findings.md.
+func (s logStore) IsMonotonic() bool {
+	saved := s.disk.read()
+	return s.isMonotonic && saved.meta != nil &&
+		!slices.ContainsFunc(saved.log.indexes, func(index uint64) bool { return index > saved.meta.Index })
+}
 
 // FirstIndex implements [raft.LogStore].
 func (s logStore) FirstIndex() (uint64, error) {
@@ -85,20 +101,19 @@ func (s logStore) StoreLogs(logs []*raft.Log) error {
 	if s.stored != nil {
 		s.stored(logs)
 	}
-	s.disk.change(func(st *state) bool {
+	time.Sleep(s.lag)
+	return s.disk.change(mayFail, func(st *state) bool {
 		for _, log := range logs {
 			st.log = st.log.put(log)
 		}
 		return true
 	})
-	return nil
 }
 
 // DeleteRange implements [raft.LogStore].
 func (s logStore) DeleteRange(min, max uint64) error {
-	s.disk.change(func(st *state) bool {
+	return s.disk.change(mayFail, func(st *state) bool {
 		st.log = st.log.remove(min, max)
 		return true
 	})
-	return nil
 }

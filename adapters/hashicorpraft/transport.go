@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -19,6 +20,11 @@ type transport struct {
 	me       int
 	consumer chan raft.RPC
 	stop     <-chan struct{} // closed by Kill
+
+	pipelines      bool         // it supports AppendEntriesPipeline
+	fastHeartbeats bool         // heartbeats bypass the library's main goroutine
+	truncates      bool         // the first snapshot ends early, as if its connection had been closed
+	snapshots      atomic.Int64 // the number of snapshots received
 
 	mu        sync.Mutex
 	heartbeat func(raft.RPC)
@@ -124,7 +130,9 @@ func (t *transport) DecodePeer(addr []byte) raft.ServerAddress { return raft.Ser
 func (t *transport) SetHeartbeatHandler(handler func(raft.RPC)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.heartbeat = handler
+	if t.fastHeartbeats {
+		t.heartbeat = handler
+	}
 }
 
 func isClosed(ch <-chan struct{}) bool {

@@ -1,0 +1,51 @@
+package hashicorpraft_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/adapters/hashicorpraft"
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A carelessDisk reports success although a save has failed.
+type carelessDisk struct{ raftiface.FalliblePersister }
+
+func (d carelessDisk) TrySave(state, snapshot []byte) error {
+	_ = d.FalliblePersister.TrySave(state, snapshot)
+	return nil
+}
+
+// failedAppends lets the next save fail on a follower, and then on the leader.
+var failedAppends = scenario.Scenario{Name: "FailedAppends", Replicas: 3, Run: func(c *cluster.Cluster) {
+	c.Commit(3)
+	leader := c.CheckOneLeader()
+	for _, victim := range []int{c.NextAfter(leader, 1), leader} {
+		c.FailSave(victim, 1)
+		c.Commit(3)
+	}
+}}
+
+func TestSurvivesFailedSaves(t *testing.T) {
+	run, _ := gotest.RunSeed(t, hashicorpraft.Implementation(), "none", failedAppends, 1)
+	require.Nil(t, run.Failure)
+	require.Equal(t, 2, run.Faults)
+}
+
+func TestIgnoredSaveErrorIsCaught(t *testing.T) {
+	impl := hashicorpraft.Implementation()
+	start := impl.Make
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		env.Persister = carelessDisk{env.Persister.(raftiface.FalliblePersister)}
+		return start(env)
+	}
+
+	run, _ := gotest.RunSeed(t, impl, "none", failedAppends, 1)
+	require.NotNil(t, run.Failure)
+	require.Equal(t, rules.PersistBeforeReply, run.Failure.Property)
+}
