@@ -4,14 +4,18 @@ import (
 	"fmt"
 	"hash/fnv"
 	"path"
+	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
-// A LockPlace is a line of the implementation that locks a mutex.
+// A LockPlace is a line of the implementation at which a goroutine may be delayed.
 type LockPlace struct {
+	// Point is the operation on that line.
+	Point hooks.Point
 	// Line is the file and the line, such as "raft.go:210".
 	Line string
 	// Function has the function with its file and line. If the function locks at its start, its caller follows.
@@ -32,23 +36,23 @@ type knownPlace struct {
 	place LockPlace
 }
 
-// cachedLockPlace is lockPlaceOf with these caches.
-func cachedLockPlace(at hooks.Callers) LockPlace {
+// cachedLockPlace is lockPlaceOf with these caches. The callers determine the point.
+func cachedLockPlace(at hooks.Callers, point hooks.Point) LockPlace {
 	slot := &recentPlaces[(at[0]+3*at[1]+5*at[2]+7*at[3])%uintptr(len(recentPlaces))]
 	if recent := slot.Load(); recent != nil && recent.at == at {
 		return recent.place
 	}
 	known, ok := lockPlaces.Load(at)
 	if !ok {
-		known = &knownPlace{at, lockPlaceOf(at)}
+		known = &knownPlace{at, lockPlaceOf(at, point)}
 		lockPlaces.Store(at, known)
 	}
 	slot.Store(known.(*knownPlace))
 	return known.(*knownPlace).place
 }
 
-// DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that are about to lock a mutex.
-// again says that the goroutine has just locked a mutex, so it may rely on state that it has read then. delay reports
+// DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that come to a [hooks.Point].
+// again says that the goroutine has just held a mutex, and now locks or sends with what it has read then. delay reports
 // whether it has let the goroutine sleep. DelayLocks needs the runtime of raftcheck exact, and must be called before
 // other goroutines start.
 //
@@ -62,30 +66,43 @@ func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 	hooks.Locking(LockHook(delay))
 }
 
-// LockHook returns the hook that [DelayLocks] installs. The runtime calls it before each lock with the goroutine's
+// LockHook returns the hook that [DelayLocks] installs. The runtime calls it at each point with the goroutine's
 // state, and the hook returns the new state.
-func LockHook(delay func(at LockPlace, again bool) (slept bool)) func(hooks.Callers, hooks.Step) hooks.Step {
-	return func(at hooks.Callers, before hooks.Step) hooks.Step {
-		place := cachedLockPlace(at)
+func LockHook(
+	delay func(at LockPlace, again bool) (slept bool),
+) func(hooks.Callers, hooks.Point, hooks.Step) hooks.Step {
+	return func(at hooks.Callers, point hooks.Point, before hooks.Step) hooks.Step {
+		place := cachedLockPlace(at, point)
 		inImplementation := place.ID != 0
 		if !inImplementation || before == hooks.Delayed {
 			return before
 		}
-		if before == hooks.Called { // This is the first lock of a call.
-			return hooks.Locked
+
+		after := before
+		if point == hooks.BeforeLock {
+			after = hooks.Locked
+		}
+		if before == hooks.Called { // The call has not locked anything yet.
+			return after
 		}
 
-		slept := delay(place, before == hooks.Locked)
+		actsOnState := point == hooks.BeforeLock || point == hooks.BeforeSend
+		slept := delay(place, actsOnState && before == hooks.Locked)
 		if slept {
 			return hooks.Delayed
 		}
-		return hooks.Locked
+		return after
 	}
 }
 
 // lockPlaceOf builds a LockPlace from the first two frames outside package sync: the function that locks, and its
 // caller. It returns the zero LockPlace if raftcheck or the standard library locks the mutex.
-func lockPlaceOf(at hooks.Callers) (p LockPlace) {
+func lockPlaceOf(at hooks.Callers, point hooks.Point) (p LockPlace) {
+	if point == hooks.AfterUnlock && !isExplicitUnlock(at) {
+		return p
+	}
+
+	p.Point = point
 	id := fnv.New64a()
 	locksAtStart := false
 	for f := range at.Frames() {
@@ -115,4 +132,21 @@ func lockPlaceOf(at hooks.Callers) (p LockPlace) {
 		locksAtStart = f.Func == nil || f.Line-begin <= 2
 	}
 	return p
+}
+
+// isExplicitUnlock reports whether an Unlock is a statement of its own. A deferred one mostly ends a handler, whose
+// reply the network delays anyway. Others are a part of package sync, such as that in Cond.Wait.
+func isExplicitUnlock(at hooks.Callers) bool {
+	for _, pc := range at { // Frames leaves out the wrappers of deferred calls.
+		innermost := runtime.FuncForPC(pc)
+		if innermost != nil && strings.Contains(runtime.FuncForPC(innermost.Entry()).Name(), ".deferwrap") {
+			return false
+		}
+	}
+	for f := range at.Frames() {
+		if !strings.HasSuffix(f.Function, "Unlock") {
+			return !frameOf(f).isStandard()
+		}
+	}
+	return false
 }

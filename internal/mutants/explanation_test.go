@@ -18,7 +18,7 @@ var guess = regexp.MustCompile(`(?i)\b(probably|perhaps|maybe|usually|likely|may
 var topics = []struct{ cause, patch *regexp.Regexp }{
 	{regexp.MustCompile(`crash|restart\b|persist`), regexp.MustCompile(`(?i)crash|restart|save|persist`)},
 	{regexp.MustCompile(`(has|accepted|received|sent) a snapshot|its snapshot`), regexp.MustCompile(`(?i)snapshot`)},
-	{regexp.MustCompile(`mutex|delay before the Lock`), regexp.MustCompile(`(?i)mutex|lock|goroutine`)},
+	{regexp.MustCompile(`mutex|delay (before|after) the`), regexp.MustCompile(`(?i)mutex|lock|goroutine`)},
 }
 
 // misleading returns a fact that guesses, or a cause that blames a mechanism which a patch does not touch, or "".

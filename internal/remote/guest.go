@@ -176,7 +176,7 @@ func (g *guest) beforeLock() func(uintptr) {
 			runtime.Callers(framesBeforeLock, at[:])
 			callers[place] = at
 		}
-		g.step = decide(callers[place], g.step)
+		g.step = decide(callers[place], hooks.BeforeLock, g.step)
 		isDeciding = false
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -20,13 +21,15 @@ type Fault struct {
 	Duplicates bool `json:",omitempty"`
 }
 
-// A Delay is the wait of a goroutine before it locks a mutex.
+// A Delay is the wait of a goroutine at a mutex or a channel.
 type Delay struct {
 	// Replica is -1 if it is not known.
 	Replica int
 	// Since and Until are the times at which the wait begins and ends.
 	Since, Until time.Duration
-	// Place has the function that locks, with its file and line. Lock identifies this place.
+	// Point is the operation at which the goroutine waits.
+	Point hooks.Point `json:",omitempty"`
+	// Place has the function of that operation, with its file and line. Lock identifies this place.
 	Place string
 	Lock  uint64 `json:"-"`
 }
@@ -57,9 +60,9 @@ func (n *Needs) DescribeDelay() []string {
 	if d.Replica >= 0 {
 		who += fmt.Sprint(" of replica ", d.Replica)
 	}
-	return []string{fmt.Sprintf("the failure needs a delay before the Lock in %s: "+
+	return []string{fmt.Sprintf("the failure needs a delay %v in %s: "+
 		"%s waited there for %v, until %.6fs, and other goroutines could change the state meanwhile",
-		d.Place, who, (d.Until - d.Since).Round(time.Millisecond), d.Until.Seconds())}
+		d.Point, d.Place, who, (d.Until - d.Since).Round(time.Millisecond), d.Until.Seconds())}
 }
 
 // maxNamedFaults is how many faults a fact names. If there are more, it counts their kinds.

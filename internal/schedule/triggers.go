@@ -20,7 +20,7 @@ const (
 	// happens to the messages that waited.
 	Block   Kind = "block"
 	Unblock Kind = "unblock" // ends the block; Earlier is as for Block
-	Freeze  Kind = "freeze"  // like Stall, but for seconds, or until the replica is elected; not for programs
+	Freeze  Kind = "freeze"  // like Stall, but for seconds, or until the replica campaigns or wins; not for programs
 	Thaw    Kind = "thaw"    // lets the frozen goroutines of a Replica go on
 	Write   Kind = "write"   // gives Count commands to each replica that believes that it is leader, or to clients
 	Read    Kind = "read"    // starts reads at such replicas, or lets clients read

@@ -3,7 +3,10 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"reflect"
+	"runtime"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
@@ -120,4 +123,15 @@ func (s *Sim) watchCalls() {
 		f.Detail = bubble.DescribeOtherGoroutines()
 		s.Report(f)
 	}
+}
+
+// isInCall reports whether the calling goroutine is inside [Instance.CallWithin].
+func isInCall() bool {
+	var stack [64]uintptr
+	depth := runtime.Callers(0, stack[:])
+	callWithin := reflect.ValueOf((*Instance).CallWithin).Pointer()
+	return slices.ContainsFunc(stack[:depth], func(pc uintptr) bool {
+		f := runtime.FuncForPC(pc)
+		return f != nil && f.Entry() == callWithin
+	})
 }

@@ -12,7 +12,7 @@ const (
 	LimitedBandwidth Demand = "limited bandwidth"
 	// RepeatedSnapshots means that the service sometimes calls Snapshot with the same index again.
 	RepeatedSnapshots Demand = "repeated calls of Snapshot"
-	// DelayedLocks means that goroutines sometimes wait briefly before they lock a mutex.
+	// DelayedLocks means that goroutines sometimes wait briefly when they use a mutex or a channel.
 	DelayedLocks Demand = "delayed locks"
 )
 

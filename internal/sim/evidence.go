@@ -97,6 +97,7 @@ func (s *Sim) recordNetwork(e trace.Event) {
 		meter.observe(e)
 	}
 	s.observeSizes(e)
+	s.stalls.observe(e)
 	s.triggers.observe(e)
 	s.observer.Add(e)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// stalls delays goroutines just before they lock a mutex, as a busy machine or a garbage collection would. That exposes
+// stalls delays goroutines at mutexes and channels, as a busy machine or a garbage collection would. That exposes
 // code that checks its state, unlocks, and then acts on the outdated result. It needs the runtime of raftcheck exact.
 //
 // Whether and how long a goroutine waits depends only on the seed, the line of code and the virtual time. A shared
@@ -101,16 +101,31 @@ func (s *Sim) Thaw(replica int) {
 	s.stalls.thaw([]int{replica})
 }
 
-// thaw ends the frozen stalls of the given replicas and those without a known owner. Each ends at an instant of its
-// own, in a deterministic order.
+// observe thaws half of a replica's goroutines when it requests votes. An election takes only a round trip, so a random
+// delay would hardly ever end in it. The other half may last until the replica is leader.
+func (s *stalls) observe(e trace.Event) {
+	if e.Kind != trace.Sent || !s.hasFrozen.Load() {
+		return
+	}
+	if m := e.Message.Raft; m != nil && m.Kind == raftiface.MessageRequestVote {
+		s.thawIf(func(f *stallTimer) bool { return f.replica == e.From && f.since < e.At && f.id%2 == 0 })
+	}
+}
+
+// thaw ends the frozen stalls of the given replicas and those without a known owner.
 func (s *stalls) thaw(replicas []int) {
+	s.thawIf(func(f *stallTimer) bool { return f.replica < 0 || slices.Contains(replicas, f.replica) })
+}
+
+// thawIf ends some frozen stalls. Each ends at an instant of its own, in a deterministic order.
+func (s *stalls) thawIf(isChosen func(*stallTimer) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	slices.SortFunc(s.frozen, func(a, b *stallTimer) int {
 		return cmp.Or(cmp.Compare(a.since, b.since), cmp.Compare(a.id, b.id))
 	})
 	for _, f := range s.frozen {
-		if f.replica >= 0 && !slices.Contains(replicas, f.replica) {
+		if !isChosen(f) {
 			continue
 		}
 		wasPending := f.cancel()
@@ -152,7 +167,7 @@ func (s *stalls) short() time.Duration {
 	return max(time.Millisecond, min(s.sim.timing.Heartbeat, raftiface.DefaultHeartbeat)*3/10)
 }
 
-// delay is called by a goroutine of the implementation that is about to lock a mutex, and may put it to sleep. again
+// delay is called by a goroutine of the implementation at a [hooks.Point], and may put it to sleep. again
 // means that the goroutine has just held a mutex. Such locks are delayed more often, because most of these bugs need a
 // delay between two critical sections.
 func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
@@ -174,6 +189,9 @@ func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
 		return false
 	}
 	if omissions.Delays != nil && omissions.Delays(place.ID, now) {
+		return false
+	}
+	if place.Point != hooks.BeforeLock && isInCall() { // The scenario would get outdated results from correct methods.
 		return false
 	}
 
@@ -229,7 +247,8 @@ func (s *stalls) recordEnd(at stall, replica int, planned time.Duration) {
 	text := fmt.Sprintf("waited %v at %s", waited, at.place.Line)
 	s.sim.Record(trace.Stalled, replica, trace.Event{Text: text})
 	s.sim.injected.addDelay(rules.Delay{
-		Replica: replica, Since: at.since, Until: s.sim.Now(), Place: at.place.Function, Lock: at.place.ID,
+		Replica: replica, Since: at.since, Until: s.sim.Now(),
+		Point: at.place.Point, Place: at.place.Function, Lock: at.place.ID,
 	})
 }
 

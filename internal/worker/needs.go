@@ -13,7 +13,7 @@ import (
 )
 
 // A search finds the faults and the goroutine delay that cause a failure, by rerunning its seed without some of them. A
-// delay is a pause that the simulator injects before a goroutine locks a mutex.
+// delay is a pause that the simulator injects when a goroutine uses a mutex or a channel.
 //
 // If a rerun still fails, the omitted faults or delays are not needed. If it passes, that proves little: an omission
 // shifts all later events, which hides any failure that depends on timing. So the result only says which faults

@@ -59,14 +59,33 @@ const (
 	Woke    Step = iota // it has done nothing else
 	Called              // raftcheck has called a handler or another method
 	Locked              // it has locked a mutex of the implementation
-	Delayed             // it has waited before such a lock
+	Delayed             // it has waited at a Point
 )
 
-// Locking sets the function that is called before a goroutine of the caller's bubble locks a mutex. That function may
-// let the goroutine sleep. It gets the goroutine's step, and returns the new one.
+// A Point is a kind of place at which a goroutine may be delayed.
+type Point int
+
+// Except for BeforeLock, the runtime reports a point only if the goroutine holds no mutex. A select without a default
+// case counts as a send if it has one, and otherwise as a receive.
+const (
+	BeforeLock Point = iota
+	AfterUnlock
+	BeforeSend
+	BeforeReceive
+)
+
+// String completes the phrase "a delay".
+func (p Point) String() string {
+	return [...]string{
+		"before the Lock", "after the Unlock", "before the channel send", "before the channel receive",
+	}[p]
+}
+
+// Locking sets the function that is called when a goroutine of the caller's bubble comes to a [Point]. That function
+// may let the goroutine sleep. It gets the goroutine's step, and returns the new one.
 //
 //go:linkname Locking runtime.bubbleLocking
-var Locking func(f func(at Callers, before Step) Step)
+var Locking func(f func(at Callers, point Point, before Step) Step)
 
 // Isolated calls f without affecting the run. The locks of f are not delayed, its calls do not count as a busy loop,
 // and later code gets the same random numbers as without f. Locking a mutex that a goroutine of a bubble holds panics.

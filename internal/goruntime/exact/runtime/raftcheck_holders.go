@@ -66,7 +66,7 @@ func isUsedInBubble(mutex unsafe.Pointer) bool {
 	return used
 }
 
-// syncUnlocked removes a user from a mutex. A copy of a locked mutex may have none.
+// syncUnlocked removes a user from a mutex, and may delay the goroutine. A copy of a locked mutex may have no user.
 //
 //go:linkname syncUnlocked internal/sync.Unlocked
 func syncUnlocked(mutex unsafe.Pointer) {
@@ -80,4 +80,10 @@ func syncUnlocked(mutex unsafe.Pointer) {
 		}
 	}
 	unlock(&b.lock)
+
+	if gp := getg(); gp.bubble != nil {
+		c := callsOf(gp)
+		c.held = max(0, c.held-1) // Another goroutine may have locked the mutex.
+		mayDelay(afterUnlock)
+	}
 }

@@ -33,8 +33,17 @@ var bubbleWaits func() []lockWait = lockWaits
 //go:linkname bubbleLocking
 var bubbleLocking func(f lockHook) = func(f lockHook) { getg().bubble.locking = f }
 
-// A lockHook is called before a goroutine locks a mutex. It gets the goroutine's step, and returns the new one.
-type lockHook = func(at [4]uintptr, before int) int
+// A lockHook is called at each point where a goroutine may be delayed. It gets the goroutine's step, and returns the
+// new one.
+type lockHook = func(at [4]uintptr, point, before int) int
+
+// These are the values of hooks.Point.
+const (
+	beforeLock = iota
+	afterUnlock
+	beforeSend
+	beforeReceive
+)
 
 // bubbleIsolated calls f without lock delays, busy loop detection, or any effect on later random numbers. It is linked
 // to hooks.Isolated.
@@ -81,23 +90,46 @@ func syncLocking(mutex unsafe.Pointer) *lockHolder {
 		panic("raftcheck: this code must not wait for a mutex")
 	}
 	countCall()
-	if f := gp.bubble.locking; f != nil && !c.hooked {
-		c.hooked = true
+	if gp.bubble.locking != nil && !c.hooked {
 		var at [4]uintptr
 		fpTracebackPCs(unsafe.Pointer(getcallerfp()), at[:])
-		if c.step.instant != gp.bubble.now {
-			c.step.kind = 0
-		}
-		c.step.kind = f(at, c.step.kind)
-		c.step.instant = gp.bubble.now
-		c.hooked = false
+		runLockHook(gp, at, beforeLock)
 	}
 	c.wants = useHolder(mutex)
 	c.since = gp.bubble.now
 	return c.wants
 }
 
-// syncLocked records that the goroutine has acquired a mutex. It ignores the Mutex inside an RWMutex.
+// mayDelay runs the lock hook at another point than a Lock. It leaves out a goroutine that holds a mutex, whose delay
+// would only make the others wait too.
+//
+//go:noinline
+func mayDelay(point int) {
+	gp := getg()
+	if gp.bubble == nil || gp.bubble.locking == nil || gp != gp.m.curg || gp.m.locks > 0 {
+		return
+	}
+	if c := callsOf(gp); c.hooked || c.held > 0 {
+		return
+	}
+	var at [4]uintptr
+	fpTracebackPCs(unsafe.Pointer(getcallerfp()), at[:])
+	runLockHook(gp, at, point)
+}
+
+// runLockHook calls the hook of a goroutine's bubble, which may let the goroutine sleep.
+func runLockHook(gp *g, at [4]uintptr, point int) {
+	c := &gp.calls
+	c.hooked = true
+	if c.step.instant != gp.bubble.now {
+		c.step.kind = 0
+	}
+	c.step.kind = gp.bubble.locking(at, point, c.step.kind)
+	c.step.instant = gp.bubble.now
+	c.hooked = false
+}
+
+// syncLocked records that the goroutine has acquired a mutex. The Mutex inside an RWMutex is only counted.
 //
 //go:linkname syncLocked internal/sync.Locked
 func syncLocked(h *lockHolder) {
@@ -107,6 +139,7 @@ func syncLocked(h *lockHolder) {
 		return
 	}
 	c := callsOf(gp)
+	c.held++
 	if c.wants != nil && c.wants != h {
 		return
 	}

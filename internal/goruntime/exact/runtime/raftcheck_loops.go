@@ -31,6 +31,7 @@ type goroutineCalls struct {
 	pause   timer // wakes the goroutine after pauseLoop has parked it
 
 	wants    *lockHolder // the holder of the mutex that the goroutine waits for, or nil
+	held     int         // the mutexes that it has locked and not unlocked
 	since    int64       // when it called Lock
 	hooked   bool        // it is in the lockHook or in bubbleIsolated, where countCall must not pause it
 	isolated bool        // it is in bubbleIsolated
@@ -83,6 +84,7 @@ func callsOf(gp *g) *goroutineCalls {
 		c.count = 0
 		c.pauses = 0
 		c.wants = nil
+		c.held = 0
 		c.loops = false
 		c.ranLong = false
 		c.hooked = false
