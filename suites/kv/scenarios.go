@@ -242,6 +242,7 @@ func neededAfterSnapshot(c *services.Services) {
 // receives the missing entries one by one, then in a snapshot. A call without an answer fails after seven seconds, so
 // the wait is long if the server forgets the client. A server may have a timeout of up to a minute.
 func waitingForSnapshot(c *services.Services) {
+	c.TrackTriggers()
 	longWait := c.Scaled(5 * time.Second)
 	entries, hasAnswered := waitForFormerLeader(c, 2, 1)
 	if entries > longWait {
@@ -262,8 +263,31 @@ func waitingForSnapshot(c *services.Services) {
 	if snapshot > 2*entries+longWait {
 		c.WarnSlow([]string{fact})
 	}
+
+	// A first request may take another path through the server, because it has to open a session.
+	waiting := []*clients.Client{c.NewClient(), c.NewClient(), c.NewClient()}
+	timeLostRequests(c, waiting, "first")
+	timeLostRequests(c, waiting, "second")
 	requireKnownLeader(c)
 	c.RequireInstall()
+}
+
+// timeLostRequests lets clients write just after the leader is cut off, and times their answers once it is back. Nobody
+// else writes, so no later entry takes the place of theirs and tells the server that they are lost.
+func timeLostRequests(c *services.Services, waiting []*clients.Client, ordinal string) {
+	leader := c.WaitForLeader()
+	c.Disconnect(leader)
+	var writes []func()
+	for i, client := range waiting {
+		writes = append(writes, func() { client.Put(fmt.Sprint("lost", i), ordinal) })
+	}
+	answered := c.InBackground(writes...)
+	c.WaitForLeader(leader)
+	c.Connect(leader)
+
+	goal := fmt.Sprintf("%d clients had an answer to their %s write, which began while the leader was cut off",
+		len(waiting), ordinal)
+	c.TimeRecovery(goal, nil, 0, answered)
 }
 
 // waitForFormerLeader cuts off a leader that a client waits for, writes values of some size at the others, and connects

@@ -127,18 +127,38 @@ func repeated(c *services.Services) {
 	controller := begin(c, 2)
 	for i := range 4 {
 		from := 1 + i%2
-		for _, server := range c.Group(from) {
-			c.LoseReplies(server, true)
-		}
+		loseReplies(c, from, true)
 		c.StartClients(4, keys)
 		c.Sleep(pause / 4)
 		controller.Leave(from)
 		c.Sleep(pause)
-		for _, server := range c.Group(from) {
-			c.LoseReplies(server, false)
-		}
+		loseReplies(c, from, false)
 		c.StopClients()
 		controller.Join(from)
+	}
+	repeatedAtReceiver(c, controller)
+}
+
+// repeatedAtReceiver loses the answers of a group while it receives shards. These come with older answers to the same
+// clients, which must not make the group forget the operations that the clients are repeating.
+func repeatedAtReceiver(c *services.Services, controller *services.Controller) {
+	c.StartClients(5, keys)
+	for i := range 12 {
+		from, to := 1+i%2, 2-i%2
+		c.Sleep(pause / 2) // Each client uses both groups.
+		loseReplies(c, to, true)
+		c.Sleep(pause / 4)
+		controller.Leave(from)
+		c.Sleep(pause)
+		loseReplies(c, to, false)
+		controller.Join(from)
+	}
+}
+
+// loseReplies starts or stops dropping the replies of a group to its clients.
+func loseReplies(c *services.Services, group int, lose bool) {
+	for _, server := range c.Group(group) {
+		c.LoseReplies(server, lose)
 	}
 }
 
