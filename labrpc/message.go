@@ -175,6 +175,9 @@ func (n *Network) leaveLocked(link *Link, now time.Duration, d *datagram) (targe
 // message waits.
 func (n *Network) admitLocked(target *Node, now time.Duration, d *datagram) *Node {
 	switch wait := target.stalledUntil - now; {
+	case d.stream != nil && d.stream.silent:
+		n.loseLocked(trace.Lost, now, d)
+		return nil
 	case !target.acceptsLocked(d):
 		n.loseLocked(trace.Unreachable, now, d)
 		return nil

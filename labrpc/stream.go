@@ -25,6 +25,7 @@ type Stream struct {
 	lost    []*datagram // these wait for the next retry
 	retryIn time.Duration
 	closed  bool
+	silent  bool // see Silence
 }
 
 // Transmit sends a packet to a replica, like UDP. The network does not look at its content, and sets the ID of m. It
@@ -75,6 +76,15 @@ func (s *Stream) Send(m *trace.Message, arrive func()) {
 func (s *Stream) Close() {
 	s.node.net.mu.Lock()
 	defer s.node.net.mu.Unlock()
+	s.closed = true
+}
+
+// Silence loses all messages of the stream from now on, including those in flight. Other streams on its link still
+// work.
+func (s *Stream) Silence() {
+	s.node.net.mu.Lock()
+	defer s.node.net.mu.Unlock()
+	s.silent = true
 	s.closed = true
 }
 

@@ -47,6 +47,7 @@ type endpoint struct {
 	sentFIN     bool // it has sent FIN
 	isClosed    bool // the process no longer has the socket
 	sentRST     bool // it has sent RST
+	isSilent    bool // none of its packets arrive; see [Connection.Silence]
 	isForgotten bool // the kernel has forgotten the connection, and retransmits nothing
 }
 

@@ -190,6 +190,7 @@ func TestFullBuffersStopAWriter(t *testing.T) {
 func TestSilentPeer(t *testing.T) {
 	off := func(b *bench) { b.losePower(0) }
 	cut := func(b *bench) { b.net.Link(0, 1).Cut() }
+	silence := func(b *bench) { require.True(b, b.ConnectionsAmong([]int{0, 1})[0].Silence()) }
 	reboot := func(b *bench) { b.losePower(0); b.start(0, "term") }
 	for name, test := range map[string]struct {
 		dialer string
@@ -201,6 +202,9 @@ func TestSilentPeer(t *testing.T) {
 		"no power":           {"read", off, "read 0 connection timed out after 2m30s"},
 		"cut off":            {"read", cut, "read 0 connection timed out after 2m30s"},
 		"reboot":             {"read", reboot, "read 0 connection reset by peer after 15s"},
+		"silent":             {"read", silence, "read 0 connection timed out after 2m30s"},
+		"silent forever":     {"quiet read", silence, ""},
+		"silent, data":       {"sleep 1 read", silence, "wrote 1 <nil>\nread 0 connection timed out after 15m24s"},
 		"no keep-alive":      {"quiet read", reboot, ""},
 		"user timeout":       {"impatient read", off, "read 0 connection timed out after 30s"},
 		"data":               {"sleep 1 read", off, "wrote 1 <nil>\nread 0 connection timed out after 15m24s"},

@@ -130,7 +130,7 @@ func (e *endpoint) hasKeepAliveExpired(now time.Duration) bool {
 func (e *endpoint) sendUnreliable(kind protocol.Kind) {
 	in := e.Machine.instance
 	p := e.peer
-	if in == nil {
+	if in == nil || e.isSilent {
 		return
 	}
 	in.node.Transmit(p.number, e.message(e.name+packetNames[kind], nil), func() {

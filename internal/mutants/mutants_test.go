@@ -104,7 +104,7 @@ func findPatches() ([]*patch, error) {
 // expected property.
 func testBug(t *testing.T, binary string, p *patch) {
 	c := &catcher{t: t, binary: binary, patch: p, got: "the scenario passed"}
-	first := *seedFlag + p.skipped
+	first := *seedFlag
 	if c.catches(p.scenario, first, defaultSeeds) {
 		return
 	}
@@ -128,7 +128,7 @@ func testBug(t *testing.T, binary string, p *patch) {
 	}
 
 	switch {
-	case c.failsDefaultRun, p.skipped > 0:
+	case c.failsDefaultRun:
 	case *patchesFlag != "":
 		t.Log("the default seeds miss it")
 	case testenv.IsLong(t) && !c.catches("", first, defaultSeeds):

@@ -21,13 +21,13 @@ type patch struct {
 	// scenario must fail with this property. If both are empty, any failure is accepted.
 	scenario string
 	property rules.Property
-	// skipped is the number of seeds that are known to miss a rare bug.
-	skipped int
 	// correct is the reason why the patched Raft is correct. It is empty for a bug.
 	correct string
 	// slow is the reason why the patched Raft may exceed the limits for costs.
 	slow  string
 	needs string
+	// changesServer means that the patch is in the directory server, and only runs in a whole program.
+	changesServer bool
 
 	// err is not nil if the patch does not apply or compile.
 	err error
@@ -59,8 +59,11 @@ func (p *patch) forms() (forms []*patch) {
 func (p *patch) key() string { return p.name + " on " + constructors[p.needs] }
 
 // folder returns the folder of the package that the patch changes: that of the reference Raft, or of
-// the example of a service.
+// an example.
 func (p *patch) folder() string {
+	if p.changesServer {
+		return "examples/server"
+	}
 	if p.isService() {
 		return "examples/kv"
 	}
@@ -109,11 +112,11 @@ func readPatch(path string) (*patch, error) {
 		return nil, err
 	}
 	defer f.Close()
-	var caughtBy, equivalent, rare, ignored string
+	var caughtBy, equivalent, ignored string
 	p := &patch{path: path}
 	fields := map[string]*string{
 		"What": &p.what, "Schedule": &ignored, "Source": &ignored, "Needs": &p.needs, "Slow": &p.slow,
-		"Caught-by": &caughtBy, "Correct": &p.correct, "Equivalent": &equivalent, "Rare": &rare,
+		"Caught-by": &caughtBy, "Correct": &p.correct, "Equivalent": &equivalent,
 	}
 	lines := bufio.NewScanner(f)
 	for n := 1; lines.Scan() && lines.Text() != "" && !isDiff(lines.Text()); n++ {
@@ -125,9 +128,6 @@ func readPatch(path string) (*patch, error) {
 		*fields[key] = value
 	}
 	p.correct += equivalent
-	if _, err := fmt.Sscanf(rare, "%d seeds miss it", &p.skipped); rare != "" && err != nil {
-		return nil, fmt.Errorf("%s: Rare: want a text such as \"99 seeds miss it\", got %q", path, rare)
-	}
 	if _, ok := constructors[p.needs]; !ok {
 		return nil, fmt.Errorf("%s: Needs: want \"features\", \"leases\", \"service\" or \"shards\", got %q",
 			path, p.needs)

@@ -2,6 +2,7 @@ package mutants
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,23 +29,33 @@ func TestPatchesInServer(t *testing.T) {
 
 	for _, c := range []struct {
 		patch, scenario string
-		property        rules.Property
+		property        rules.Property // empty for a correct server
 	}{
-		{"persistence/follower-saves-later", "NoFaults", rules.PersistBeforeReply},
-		{"mechanical/commit-max-for-min", "Partitions", rules.NoPanic},
-		{"kv/leader-reads", "Partitions", rules.Linearizability},
+		{"corpus/persistence/follower-saves-later", "NoFaults", rules.PersistBeforeReply},
+		{"corpus/mechanical/commit-max-for-min", "Partitions", rules.NoPanic},
+		{"corpus/kv/leader-reads", "Partitions", rules.Linearizability},
+		{"server/connection-without-timeout", "Network", rules.ServiceLiveness},
+		{"server/connection-with-keep-alive", "Network", ""},
+		{"server/snapshot-gap-panics", "CatchUp", rules.NoPanic},
+		{"server/snapshot-gap-refused", "CatchUp", ""},
 	} {
 		t.Run(c.patch, func(t *testing.T) {
 			artifacts := t.ArtifactDir()
-			command := exec.Command(binary, "-test.run=^TestServer$//^"+c.scenario+"$", "-raft.artifacts="+artifacts)
+			command := exec.Command(binary, "-test.run=^TestServer$//^"+c.scenario+"$", "-raft.artifacts="+artifacts,
+				fmt.Sprint("-raft.seed=", *seedFlag), fmt.Sprint("-raft.seeds=", *seedsFlag))
 			command.Dir = serverDir
 			command.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" '-overlay="+overlayOf(t, c.patch)+"'")
 			output, _ := command.CombinedOutput()
 			r, err := results.Read(artifacts)
 			require.NoError(t, err, "%s", output)
+			if c.property == "" {
+				require.Equal(t, results.Passed, r.Verdict(), "%s", output)
+				return
+			}
 			var found []rules.Property
 			for _, run := range r.Runs {
 				if run.Failure != nil {
+					t.Logf("seed %d: %v", run.Seed, run.Failure)
 					found = append(found, run.Failure.Property)
 				}
 			}
@@ -55,10 +66,11 @@ func TestPatchesInServer(t *testing.T) {
 
 const serverDir = "../../examples/server"
 
-// overlayOf returns the path of an overlay in which a patch of the corpus changes its package in place.
+// overlayOf returns the path of an overlay in which a patch changes its package in place.
 func overlayOf(t *testing.T, name string) string {
-	p, err := readPatch(filepath.Join("corpus", name+".patch"))
+	p, err := readPatch(name + ".patch")
 	require.NoError(t, err)
+	p.changesServer = filepath.Dir(name) == "server"
 	dir := t.TempDir()
 	copies := map[string]string{}
 	files := map[string]string{}

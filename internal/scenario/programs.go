@@ -69,6 +69,10 @@ type ProgramFaults interface {
 // finds a server that has not rejoined the cluster.
 const Minorities sim.Guarantee = "minorities"
 
+// Reconnects is the guarantee that a majority becomes available again if one of its TCP connections drops all packets,
+// while other connections and new ones work.
+const Reconnects sim.Guarantee = "reconnects"
+
 // ProgramGuarantees are those that the probe of a program can check. For [sim.Spare], servers that are down or
 // disconnected count as victims too.
-var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities}
+var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities, Reconnects}

@@ -7,18 +7,13 @@ import (
 )
 
 // catchUp returns a schedule for a program. In each round a server is unavailable until it needs a snapshot, and
-// is hit while it catches up. Syncs divide the installation into steps, and each round hits one sync later.
+// is hit while it catches up. Syncs divide the installation into steps, and each round hits one sync later. The last
+// rounds hit the transfer instead.
 //
 // A second snapshot would repair what the first one has destroyed. So with odd seeds the clients pause, and the leader
 // dies with the victim. The next leader then believes what the victim says about its log.
 func (g *generator) catchUp() Schedule {
-	const (
-		rounds = 8
-
-		// The victim misses this many writes in each round, so that it needs a snapshot.
-		minMissedKeys = 120
-		maxMissedKeys = 179
-	)
+	const rounds = 8
 
 	hits := []catchUpFault{stopAfterSyncs(Crash), stopAfterSyncs(Kill), (*generator).crashBetweenSyncs}
 	hit := hits[g.Seed%uint64(len(hits))]
@@ -38,7 +33,7 @@ func (g *generator) catchUp() Schedule {
 		if g.oneIn(2) && victim != Leader {
 			g.addOn(at, Kill, Victim)
 		}
-		g.add(at, Action{Do: Load, Count: g.intIn(minMissedKeys, maxMissedKeys), For: g.scaled(20 * time.Second)})
+		g.writeMissedKeys(at)
 		if isQuiet || isLong {
 			g.add(at, Action{Do: Rest})
 		}
@@ -50,7 +45,8 @@ func (g *generator) catchUp() Schedule {
 		}
 		at = g.reconnectVictim(at)
 		if g.ValueBytes > 0 || g.Seed%5 == 0 {
-			g.interruptTransfer(at, round)
+			survivable := []transferFault{{Reset, Victim}, {Kill, Leader}} // The victim must stay up for the next hit.
+			g.interruptTransfer(at, round, survivable[g.rand.IntN(len(survivable))])
 		}
 		hit(g, at, round)
 		if isQuiet {
@@ -63,7 +59,16 @@ func (g *generator) catchUp() Schedule {
 	if hasLongOutages {
 		at = g.healWithoutRestart(at)
 	}
+	for _, f := range transferFaults[g.Seed%defaultSeeds] { // By now, a snapshot is large enough to have parts.
+		at = g.transferRound(at, f)
+	}
 	return g.endAt(at)
+}
+
+// writeMissedKeys writes so many keys that an unavailable server needs a snapshot.
+func (g *generator) writeMissedKeys(at Moment) {
+	const minKeys, maxKeys = 120, 179
+	g.add(at, Action{Do: Load, Count: g.intIn(minKeys, maxKeys), For: g.scaled(20 * time.Second)})
 }
 
 // healWithoutRestart isolates the leader for a long time, then heals without a restart. A restart would hide that a
@@ -114,17 +119,43 @@ func (g *generator) crashBetweenSyncs(at Moment, round int) {
 	g.addOn(at, Crash, Victim)
 }
 
-// interruptTransfer ends the connections of the victim, or kills its sender, while data is on its way. Only a transfer
-// that exceeds the buffers ends early after a kill.
-func (g *generator) interruptTransfer(at Moment, round int) {
+// A transferFault is a fault at one end of a snapshot transfer.
+type transferFault struct {
+	kind Kind
+	end  Target // Leader is the sender, and Victim the receiver
+}
+
+// transferFaults has each fault at each end, divided among the seeds of a default run. A reset hits both ends.
+var transferFaults = [defaultSeeds][]transferFault{
+	{{Kill, Victim}, {Crash, Leader}, {Pause, Victim}},
+	{{Crash, Victim}, {Shutdown, Leader}, {Reset, Victim}},
+	{{Shutdown, Victim}, {Kill, Leader}, {Pause, Leader}},
+}
+
+// transferRound lets a server fall behind, and injects one fault into the transfer of its snapshot. The other end keeps
+// running, and with it whatever it remembers of the transfer.
+func (g *generator) transferRound(at Moment, f transferFault) Moment {
+	g.add(at, Action{Do: Block, Replica: new(Target(g.replica())), Messages: sim.BlockAll, Earlier: sim.Lose})
+	g.writeMissedKeys(at)
+	g.add(at, Action{Do: Rest}) // A later snapshot would start the transfer over.
+	at = g.reconnectVictim(at + g.randomDuration(time.Second, 2*time.Second))
+	g.interruptTransfer(at, g.intIn(2, 8), f)
+	g.add(at, Action{Do: Probe})
+	return at + g.randomDuration(100*time.Millisecond, 500*time.Millisecond)
+}
+
+// interruptTransfer injects a fault when the victim has received some kilobytes. Only a transfer that has parts, or
+// exceeds the buffers, ends early after its sender is killed.
+func (g *generator) interruptTransfer(at Moment, kilobytes int, f transferFault) {
 	// Larger values make a larger snapshot, so the fault waits for more kilobytes.
 	const valueBytesPerKB = 32 << 10
-	g.awaitVictim(at, AwaitData, round*(1+g.ValueBytes/valueBytesPerKB))
-	if g.oneIn(2) {
-		g.addOn(at, Reset, Victim)
-	} else {
-		g.addOn(at, Kill, Leader)
+	g.awaitVictim(at, AwaitData, kilobytes*(1+g.ValueBytes/valueBytesPerKB))
+
+	action := Action{Do: f.kind, Replica: &f.end}
+	if f.kind == Pause {
+		action.For = g.randomDuration(2*time.Second, 5*time.Second)
 	}
+	g.add(at, action)
 }
 
 // longOutage returns a duration after which some programs give up on a peer.

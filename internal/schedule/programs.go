@@ -30,6 +30,8 @@ type family struct {
 	skewsClocks   bool    // The program must declare AnyClocks.
 	endsProcesses bool    // The faults terminate servers, and are sometimes combined with lock delays.
 	seeds         int     // number of seeds to run, if more than defaultSeeds
+
+	guarantees []sim.Guarantee // for the last probe, in addition to those of every family
 }
 
 const (
@@ -51,7 +53,8 @@ var families = []family{
 		},
 	},
 	{
-		name: "Network", claim: "Late packets and reset connections do no harm.", needsPeers: true,
+		name: "Network", claim: "Late packets and reset or silent connections do no harm.", needsPeers: true,
+		guarantees: []sim.Guarantee{scenario.Reconnects},
 		faults: []fault{
 			(*generator).changeNetwork, (*generator).swizzle, (*generator).reset,
 		},
@@ -116,7 +119,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		}
 		add(f.name, f.claim, seeds, missing, func(seed uint64) Schedule {
 			g := newProgramGenerator(p, seed, f.name, f.needsPeers)
-			return g.sequentialFaults(g.sometimesStalled(f))
+			return g.sequentialFaults(g.sometimesStalled(f), f.guarantees...)
 		})
 	}
 
@@ -224,8 +227,8 @@ func streamOf(name string) (stream uint64) {
 }
 
 // sequentialFaults returns a schedule in which one fault follows the other. Each kind comes once before any comes
-// again. A probe ends each fault.
-func (g *generator) sequentialFaults(faults []fault) Schedule {
+// again. A probe ends each fault, and the last one checks the guarantees.
+func (g *generator) sequentialFaults(faults []fault, guarantees ...sim.Guarantee) Schedule {
 	if len(faults) == 0 {
 		g.Length /= 4
 		return g.Schedule
@@ -239,7 +242,7 @@ func (g *generator) sequentialFaults(faults []fault) Schedule {
 		g.probeAt(end)
 		at = end + g.randomDuration(500*time.Millisecond, 2*time.Second)
 	}
-	return g.endAt(at)
+	return g.endAt(at, guarantees...)
 }
 
 // probeAt adds a probe at the end of a fault. Half of the time it replaces an action that would bring back servers, so
@@ -342,8 +345,8 @@ func (g *generator) upgrade(canChange bool) Schedule {
 }
 
 // endAt finishes the schedule with a probe that disconnects each server in turn, which shows that all have recovered.
-func (g *generator) endAt(end Moment) Schedule {
-	g.add(end, Action{Do: Probe, Guarantees: []sim.Guarantee{scenario.Minorities}})
+func (g *generator) endAt(end Moment, further ...sim.Guarantee) Schedule {
+	g.add(end, Action{Do: Probe, Guarantees: append([]sim.Guarantee{scenario.Minorities}, further...)})
 	g.Length = end + Moment(time.Millisecond)
 	return g.finish()
 }

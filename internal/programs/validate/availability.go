@@ -9,6 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // consecutiveWrites is how many writes in a row a server must accept to count as available.
@@ -43,6 +44,9 @@ func (v *Validator) Probe(guarantees []sim.Guarantee) {
 
 		if slices.Contains(guarantees, scenario.Minorities) {
 			v.checkMinorities(client)
+		}
+		if slices.Contains(guarantees, scenario.Reconnects) {
+			v.checkReconnects(client)
 		}
 	})
 }
@@ -159,25 +163,14 @@ func (v *Validator) checkAvailableWithout(client *workload.Client, minority []in
 	if slices.ContainsFunc(minority, v.sim.Connected) {
 		return false
 	}
-	for _, server := range minority { // Otherwise a client could follow a redirect to the minority.
-		v.sim.Network().Link(v.cluster.ClientNode(), server).Cut()
-	}
+	v.changeClientLinks(minority, (*labrpc.Link).Cut) // Otherwise a client could follow a redirect to the minority.
 
 	majority := slices.DeleteFunc(v.cluster.MemberIDs(), func(i int) bool { return slices.Contains(minority, i) })
-	lastWrite, unmet := v.awaitWrites(client, majority)
-	if unmet == "" && client.Has(checker.Get) {
-		unmet = v.awaitReads(client, majority, lastWrite.Server, keys)
-	}
-	if unmet != "" {
-		v.failLiveness("none of the servers %v has %s within %v while the servers %v were away. "+
-			"They are a majority, and there was no other fault", majority, unmet, v.timeout(), minority)
-	}
+	lastWrite := v.requireMajority(client, majority, minority, keys)
 	v.evidence.Outages += len(minority)
 
 	// The minority has missed the last write, so an answer from its own state is a stale read.
-	for _, server := range minority {
-		v.sim.Network().Link(v.cluster.ClientNode(), server).Heal()
-	}
+	v.changeClientLinks(minority, (*labrpc.Link).Heal)
 	for _, server := range minority {
 		if v.sim.IsUp(server) {
 			v.workload.ShortTimeoutClient().GetFrom(server, lastWrite.Key)
@@ -186,6 +179,28 @@ func (v *Validator) checkAvailableWithout(client *workload.Client, minority []in
 
 	v.sim.Separate(nil)
 	return true
+}
+
+// changeClientLinks changes the links from the clients to some servers.
+func (v *Validator) changeClientLinks(servers []int, change func(*labrpc.Link)) {
+	for _, server := range servers {
+		change(v.sim.Network().Link(v.cluster.ClientNode(), server))
+	}
+}
+
+// requireMajority requires that a majority accepts writes and answers reads, and returns the last write.
+func (v *Validator) requireMajority(
+	client *workload.Client, majority, minority []int, keys []string,
+) clients.Operation {
+	lastWrite, unmet := v.awaitWrites(client, majority)
+	if unmet == "" && client.Has(checker.Get) {
+		unmet = v.awaitReads(client, majority, lastWrite.Server, keys)
+	}
+	if unmet != "" {
+		v.failLiveness("none of the servers %v has %s within %v while the servers %v were away. "+
+			"They are a majority, and there was no other fault", majority, unmet, v.timeout(), minority)
+	}
+	return lastWrite
 }
 
 // awaitWrites tries the given servers in turn until one accepts consecutiveWrites writes, and returns the last write.
