@@ -38,7 +38,7 @@ var textbookBugs = map[string]string{
 	"persistence/shutdown-forgets-vote":                      asInHeader,
 	"persistence/term-not-saved":                             asInHeader,
 	"persistence/vote-forgotten-on-restart":                  asInHeader,
-	"reads/before-own-commit":                                asInHeader,
+	"reads/before-own-commit":                                "reads/(OldSide|FirstCommit)",
 	"reads/leader-answers-alone":                             asInHeader,
 	"replication/commit-to-own-last-index":                   asInHeader,
 	"replication/conflict-not-seen":                          "agreement/Rejoin",
@@ -47,7 +47,7 @@ var textbookBugs = map[string]string{
 	"replication/old-replies-counted":                        asInHeader,
 	"replication/older-leader-obeyed":                        "agreement/LateAppends",
 	"replication/truncates-always":                           asInHeader,
-	"snapshot/older-one-installed":                           "snapshot/(LateInstall|.*After.*)",
+	"snapshot/older-one-installed":                           asInHeader,
 
 	// A leader with a lease reads a vote request only during a leadership transfer.
 	"election/later-term-taken-without-stepping-down": "(election|transfer)/(VotesMeetLaterTerm|Around)",

@@ -139,16 +139,22 @@ func slowLink(c *cluster.Cluster) labrpc.Conditions {
 	return labrpc.Conditions{Delay: 7 * c.Heartbeat()}
 }
 
+// shortInterval is the number of indexes between two snapshots in installAfterEntries.
+const shortInterval = 6
+
 // installAfterEntries lets a leader send a snapshot to a follower that has already stored
 // all entries, because the acknowledgement is delayed. Some of the snapshots arrive after
 // the leader has committed further entries with this follower alone.
 func installAfterEntries(c *cluster.Cluster) {
 	slow, late := slowLink(c), labrpc.Reliable
 	late.Late, late.LateBy = 0.5, slow.Delay
-	for range 40 {
+	for round := range 40 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
 		follower, other := c.NextAfter(leader, 1), c.NextAfter(leader, 2)
+		if round%2 == 1 { // The follower's own snapshot would be another reason to ignore the leader's.
+			c.SnapshotEvery(follower, 0)
+		}
 		c.SlowService(follower, c.Heartbeat()*time.Duration(c.Rand.IntN(100))/100)
 		c.SetLink(follower, leader, slow)
 		c.Disconnect(other)
@@ -165,6 +171,7 @@ func installAfterEntries(c *cluster.Cluster) {
 
 		c.Partition([]int{follower, other})
 		c.SlowService(follower, 0)
+		c.SnapshotEvery(follower, shortInterval)
 		next := c.CheckOneLeader(follower, other)
 		c.Start(next) // shows whether the leader lacks committed entries
 		c.Heal()

@@ -138,7 +138,7 @@ var Suite = scenario.Suite{
 			Paper:         "§7, Figure 13",
 			Replicas:      3,
 			Needs:         snapshots,
-			SnapshotEvery: 6,
+			SnapshotEvery: shortInterval,
 			Run:           installAfterEntries,
 		},
 		{
