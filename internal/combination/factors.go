@@ -57,7 +57,7 @@ const (
 	Missed    Members = "missed"    // A change was committed without the victim.
 	Abandoned Members = "abandoned" // The deposed leader accepted a change that it could not commit.
 	Pending   Members = "pending"   // The leader has just accepted the removal of a voter, possibly its own.
-	Joint     Members = "joint"     // The leader has begun joint consensus, and needs the victim to complete it.
+	Joint     Members = "joint"     // The leader has just accepted a change of several voters at once.
 	Joining   Members = "joining"   // The victim was removed or demoted, and is being made a voter again.
 	Leaving   Members = "leaving"   // The victim is being removed or demoted.
 )
@@ -94,12 +94,13 @@ type Fault string
 
 // These are the faults.
 const (
-	Crash     Fault = "crash"     // The replica crashes and restarts at once.
-	Shutdown  Fault = "shutdown"  // It stops cleanly and restarts.
-	Partition Fault = "partition" // It is cut off for longer than an election timeout.
-	Delay     Fault = "delay"     // Its next messages are overtaken, and arrive near the end of the round.
-	Slowness  Fault = "slowness"  // Its disk or its service is slow for the rest of the round.
-	Transfer  Fault = "transfer"  // The leader is asked to transfer its leadership to it, or away from it.
+	Crash     Fault = "crash"      // The replica crashes and restarts at once.
+	Shutdown  Fault = "shutdown"   // It stops cleanly and restarts.
+	Partition Fault = "partition"  // It is cut off for longer than an election timeout.
+	Delay     Fault = "delay"      // Its next messages are overtaken, and arrive near the end of the round.
+	Slowness  Fault = "slowness"   // Its disk or its service is slow for the rest of the round.
+	Transfer  Fault = "transfer"   // The leader is asked to transfer its leadership to it, or away from it.
+	SaveError Fault = "save-error" // One of its saves returns an error.
 )
 
 // End is the end of the exchange that the fault hits.
@@ -131,7 +132,7 @@ var (
 	members  = []Members{Stable, Missed, Abandoned, Pending, Joint, Joining, Leaving}
 	backlogs = []Backlog{Lost, InOrder, Reordered, AfterCatchUp, AfterElection}
 	steps    = []Step{Rejection, Transmission, BeforeSave, AfterSave, Acknowledgement, Vote, Candidacy, Victory}
-	faults   = []Fault{Crash, Shutdown, Partition, Delay, Slowness, Transfer}
+	faults   = []Fault{Crash, Shutdown, Partition, Delay, Slowness, Transfer, SaveError}
 	ends     = []End{Victim, Peer, Both}
 	duties   = []Duty{Voting, Campaigning, Quorum, Restarting, Leading}
 )
@@ -151,6 +152,7 @@ func (f Factors) AddNeeds(needs raftiface.Features) raftiface.Features {
 	needs.JointConsensus = needs.JointConsensus || f.Members == Joint
 	needs.Shutdown = needs.Shutdown || f.Fault == Shutdown
 	needs.LeaderTransfer = needs.LeaderTransfer || f.Fault == Transfer
+	needs.SaveErrors = needs.SaveErrors || f.Fault == SaveError
 	return needs
 }
 
@@ -188,7 +190,9 @@ func (f Factors) contradiction() error {
 	case !f.Log.deposesLeader() && (f.Members == Abandoned || f.Step == Rejection):
 		return fmt.Errorf(`"abandoned" and "rejection" need a new leader, but the log is %q; want %q, %q or %q`,
 			f.Log, TermBehind, ShortConflict, LongConflict)
-	case f.Step.isSave() && (f.Fault != Crash || f.End == Peer):
+	case f.Fault == SaveError && f.Step != BeforeSave:
+		return fmt.Errorf("a %s has the step %q; want %q", SaveError, f.Step, BeforeSave)
+	case f.Step.isSave() && (f.Fault != Crash && f.Fault != SaveError || f.End == Peer):
 		return fmt.Errorf(`the step %q has a %s of %q; want a crash of "victim" or "both"`, f.Step, f.Fault, f.End)
 	case f.Duty == Quorum && (f.Backlog == AfterCatchUp || f.Backlog == AfterElection):
 		return fmt.Errorf(`the duty "quorum" ends the round before the backlog %q; want another one`, f.Backlog)

@@ -17,7 +17,11 @@ func (r *round) injectAtStep() {
 
 	switch r.want.Step {
 	case BeforeSave, AfterSave:
-		r.crashAtSaves()
+		if r.want.Fault == SaveError {
+			r.failSaves()
+		} else {
+			r.crashAtSaves()
+		}
 	case Candidacy, Victory:
 		r.bringUpToDate()
 		r.nominateVictim()
@@ -63,8 +67,7 @@ func (r *round) injectOnce() bool {
 	r.reached.Step = r.want.Step
 	injected := r.inject(r.targets())
 	if injected {
-		r.reached.Fault = r.want.Fault
-		r.reached.End = r.want.End
+		r.recordFault()
 	}
 	r.c.ForgetTriggers()
 	return true
@@ -165,6 +168,9 @@ func (r *round) inject(targets []int) bool {
 // partition cuts replicas off until the others have had time to elect a leader and commit.
 func (r *round) partition(targets []int) {
 	r.cutOff(targets...)
+	if r.oneIn(2) {
+		r.connectAbsent()
+	}
 	r.c.Write(r.few())
 	r.c.Sleep(r.electionTimeout())
 	r.commit(1)
@@ -214,9 +220,7 @@ func (r *round) crashAtSaves() {
 			return
 		}
 
-		r.reached.Step = r.want.Step
-		r.reached.Fault = r.want.Fault
-		r.reached.End = r.want.End
+		r.recordFault()
 		if r.want.End == Both && n == 0 { // Each new term costs the victim a save, so it could never get further.
 			r.c.Reboot(r.targets()...)
 		} else {
@@ -242,4 +246,26 @@ func (r *round) crashAtSave(saves int) bool {
 	r.c.Until(r.timeout(), func() bool { return !r.c.IsUp(r.victim) || r.isCaughtUp(r.victim) })
 	r.c.RemoveCrashPoint(r.victim)
 	return !r.c.IsUp(r.victim)
+}
+
+// failSaves lets one of the victim's next saves fail while it catches up, and one of its peer's if both ends are hit.
+func (r *round) failSaves() {
+	before := r.c.FailedSaves()
+	for _, i := range r.targets() {
+		r.c.FailSave(i, r.few())
+	}
+	for range maxFew {
+		r.commit(1)
+	}
+	r.awaitCatchUp(r.victim)
+	if r.c.FailedSaves() > before {
+		r.recordFault()
+	}
+}
+
+// recordFault records that the fault has taken effect at its step.
+func (r *round) recordFault() {
+	r.reached.Step = r.want.Step
+	r.reached.Fault = r.want.Fault
+	r.reached.End = r.want.End
 }

@@ -88,7 +88,7 @@ func (r *round) diverge(leader int) bool {
 	}
 
 	r.cutOff(r.victim, r.bystander)
-	if leader != r.victim {
+	if leader != r.victim || r.bystander == none || r.want.Members == Abandoned {
 		r.connectAbsent()
 	}
 	tail := r.appendUncommitted(leader, length)
@@ -137,7 +137,7 @@ func (r *round) advance() bool {
 
 	if r.want.CatchUp == BySnapshot {
 		r.commit(1 + r.trailingEntries())
-		r.compact(r.present()...)
+		r.compact(r.followers(none)...)
 		if r.oneIn(2) { // Otherwise no entry follows the snapshot.
 			r.commit(r.few())
 		}

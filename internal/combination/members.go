@@ -25,7 +25,12 @@ func (r *round) abandonChange(leader int) {
 	if r.want.Members != Abandoned {
 		return
 	}
-	accepted := r.requestChange(leader, r.toggled(pick(r.rand, r.c.Others(leader)...)))
+
+	to := r.toggled(pick(r.rand, r.c.Others(leader)...))
+	if r.c.Features().JointConsensus && r.oneIn(2) { // The new voters alone would be a quorum on the leader's side.
+		to = r.replaceVoters(r.absent...)
+	}
+	accepted := r.requestChange(leader, to)
 	r.recordMembers(accepted)
 }
 
@@ -63,10 +68,7 @@ func (r *round) changeMembersAtReturn() {
 		}
 		to = r.withoutVote(pick(r.rand, voters...))
 	case Joint:
-		to = raftiface.Membership{Voters: []int{r.victim}}.WithVoter(pick(r.rand, r.c.Others(r.victim)...))
-		if r.bystander != none {
-			to = to.WithVoter(pick(r.rand, r.c.Others(r.victim, r.bystander)...)).WithVoter(r.bystander)
-		}
+		to = r.replaceVoters(r.victim)
 	case Joining:
 		to = r.c.Members().WithVoter(r.victim)
 	case Leaving:
@@ -81,6 +83,26 @@ func (r *round) recordMembers(reached bool) {
 	if reached {
 		r.reached.Members = r.want.Members
 	}
+}
+
+// replaceVoters returns a configuration with three voters: the given ones, and as many new ones as possible. Some of
+// the remaining replicas are learners.
+func (r *round) replaceVoters(keep ...int) (to raftiface.Membership) {
+	const voters = 3
+	others := r.c.Others(keep...)
+	shuffle(r.rand, others)
+	newcomers := slices.DeleteFunc(slices.Clone(others), r.c.Members().Votes)
+
+	for _, i := range slices.Concat(keep, newcomers, others) {
+		switch {
+		case to.Has(i):
+		case len(to.Voters) < voters:
+			to = to.WithVoter(i)
+		case r.c.Features().Learners && r.oneIn(2):
+			to = to.WithLearner(i)
+		}
+	}
+	return to
 }
 
 // toggled returns the current configuration, except that a replica gains or loses its vote.

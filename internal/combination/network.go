@@ -39,8 +39,12 @@ func (r *round) reconnect(replica int) {
 	r.updateNetwork()
 }
 
-// connectAbsent lets the absent replicas reach each other, until the network is updated again.
-func (r *round) connectAbsent() { r.c.Block(slices.Clone(r.absent), sim.BlockAll, sim.Keep) }
+// connectAbsent lets the absent replicas reach each other and all non-voters, until the network is updated again. A
+// Raft that counts the wrong replicas can then find a quorum on both sides.
+func (r *round) connectAbsent() {
+	side := slices.DeleteFunc(r.present(), r.c.Members().Votes)
+	r.c.Block(slices.Concat(r.absent, side), sim.BlockAll, sim.Keep)
+}
 
 // updateNetwork makes the network follow r.absent and r.candidate.
 func (r *round) updateNetwork() { r.holdFrom() }

@@ -77,12 +77,15 @@ func (f Factors) isPossible(features raftiface.Features) bool {
 	return f.contradiction() == nil && features.Missing(f.AddNeeds(raftiface.Features{})) == nil
 }
 
-// complete chooses the factors that enumerate leaves open. Over half of the rounds keep their members, because most
+// complete chooses the factors that enumerate leaves open. About half of the rounds keep their members, because most
 // of a Raft's code is not about membership.
 func complete(f Factors, features raftiface.Features, rng *rand.Rand) Factors {
 	f.Seed = rng.Uint32()
 	for {
-		f.Members = pick(rng, Stable, pick(rng, members...))
+		f.Members = pick(rng, members...)
+		if rng.IntN(3) == 0 {
+			f.Members = Stable
+		}
 		f.Backlog = pick(rng, backlogs...)
 		f.End = pick(rng, ends...)
 		f.Duty = pick(rng, duties...)

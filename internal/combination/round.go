@@ -172,8 +172,11 @@ func (r *round) awaitTrigger(replica int, timeout time.Duration, on ...sim.Trigg
 	return r.c.AwaitMatch(on, timeout, func(actor, _ int) bool { return actor == replica })
 }
 
-// few returns a small number of commands.
-func (r *round) few() int { return 1 + r.rand.IntN(3) }
+// maxFew is the largest result of few.
+const maxFew = 3
+
+// few returns a small positive number.
+func (r *round) few() int { return 1 + r.rand.IntN(maxFew) }
 
 // oneIn returns true with probability 1/n.
 func (r *round) oneIn(n int) bool { return r.rand.IntN(n) == 0 }

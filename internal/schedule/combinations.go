@@ -15,11 +15,12 @@ func generateCombinations(system System, seed uint64, impl raftiface.Implementat
 
 	// Five voters can leave a bystander behind. With three, the victim's vote and acknowledgement decide more often.
 	g.Replicas = sizeFor(impl, 5)
-	if seed%4 == 0 {
-		g.Replicas = sizeFor(impl, 3)
-		if impl.Features.Membership && impl.Supports(g.Replicas+1) {
-			g.Members = g.Replicas
-			g.Replicas++
+	if seed%5 == 0 || seed%5 == 2 && impl.Features.Membership {
+		voters := sizeFor(impl, 3)
+		if impl.Features.Membership { // The other replicas can join.
+			g.Members = voters
+		} else {
+			g.Replicas = voters
 		}
 	}
 

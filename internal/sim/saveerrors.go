@@ -22,6 +22,7 @@ type saveError struct {
 func (s *Sim) FailSave(node, k int) {
 	report := func() {
 		s.CountFault()
+		s.evidence.failedSaves.Add(1)
 		s.AllowOutage(0) // A leader may step down, so the liveness timeouts start over.
 		s.observer.NoteFailedSave(node)
 		s.Note("a save of replica %d fails", node)
@@ -31,6 +32,9 @@ func (s *Sim) FailSave(node, k int) {
 		s.nodes[node].storage.setSaveError(&saveError{remaining: k, report: report})
 	})
 }
+
+// FailedSaves returns how many saves have failed so far.
+func (s *Sim) FailedSaves() int { return int(s.evidence.failedSaves.Load()) }
 
 func (s *storage) setSaveError(e *saveError) {
 	s.mu.Lock()
