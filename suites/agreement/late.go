@@ -88,13 +88,17 @@ func appendOfEarlierTerm(c *cluster.Cluster) {
 // for the new entries at the same indexes.
 func oldReplies(c *cluster.Cluster) {
 	reached := false
-	for range 3 {
+	for round := range 3 {
 		c.Heal()
 		c.Commit(5)
 		leader := c.CheckOneLeader()
 		follower, rest := c.NextAfter(leader, 1), c.Others(leader, c.NextAfter(leader, 1))
-		c.HoldLink(follower, leader)
 		c.Partition([]int{leader, follower}, rest)
+		if round > 0 { // A leader with a small window gets to high indexes only while it receives acknowledgements.
+			c.StartMany(leader, 15)
+			c.Sleep(c.Heartbeat())
+		}
+		c.HoldLink(follower, leader)
 		for range 20 {
 			c.Start(leader)
 			c.Sleep(labrpc.Reliable.Jitter) // The follower would reject pipelined requests that overtake each other.

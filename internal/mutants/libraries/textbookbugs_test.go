@@ -10,7 +10,8 @@ var etcdTextbook = []textbookBug{
 		"state.GetVote()", "SWAP(OLD, None)",
 	},
 	{
-		"vote alone is not synced", "election/VoteSurvivesCrash", "rawnode.go",
+		// This bug and "entries are not synced" have no effect in the runs that choose AsyncStorageWrites.
+		"vote alone is not synced", "(election|persistence|unreliable|chaos)/.*", "rawnode.go",
 		"st.GetVote() != prevst.GetVote()", "SWAP(OLD, false)",
 	},
 	{
@@ -18,7 +19,7 @@ var etcdTextbook = []textbookBug{
 		"state.GetTerm()", "SWAP(OLD, r.raftLog.lastEntryID().term)",
 	},
 	{
-		"entries are not synced", "persistence/Persist1", "rawnode.go",
+		"entries are not synced", "persistence/.*", "rawnode.go",
 		"entsnum != 0", "SWAP(OLD, false)",
 	},
 	{
@@ -87,7 +88,7 @@ var etcdTextbook = []textbookBug{
 		"switch r.readOnly.option", "switch SWAP(r.readOnly.option, ReadOnlyLeaseBased)",
 	},
 	{
-		"read before the first commit", "reads/OldSide", "raft.go",
+		"read before the first commit", "reads/FirstCommit.*", "raft.go",
 		"!r.committedEntryInCurrentTerm()", "SWAP(OLD, false)",
 	},
 }
