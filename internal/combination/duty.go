@@ -21,9 +21,13 @@ func (r *round) performDuty() {
 	}
 
 	caughtUp := r.bringUpToDate()
-	if r.want.Backlog == AfterCatchUp {
-		r.commit(r.few()) // The backlog must not undo these entries.
+	if r.want.Backlog == AfterCatchUp || r.want.Fault == Delay && r.want.Backlog != AfterElection {
+		r.commit(r.few()) // The old messages must not undo these entries.
+		if r.oneIn(2) {
+			r.awaitCatchUp(r.victim)
+		}
 		r.releaseBacklog(AfterCatchUp)
+		r.release(r.isBacklog, atOnce) // those that the fault has delayed
 		r.c.Sleep(sim.PollInterval)
 	}
 

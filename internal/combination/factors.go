@@ -97,7 +97,7 @@ const (
 	Crash     Fault = "crash"      // The replica crashes and restarts at once.
 	Shutdown  Fault = "shutdown"   // It stops cleanly and restarts.
 	Partition Fault = "partition"  // It is cut off for longer than an election timeout.
-	Delay     Fault = "delay"      // Its next messages are overtaken, and arrive near the end of the round.
+	Delay     Fault = "delay"      // Its next messages are overtaken, and arrive after the catch-up.
 	Slowness  Fault = "slowness"   // Its disk or its service is slow for the rest of the round.
 	Transfer  Fault = "transfer"   // The leader is asked to transfer its leadership to it, or away from it.
 	SaveError Fault = "save-error" // One of its saves returns an error.

@@ -214,10 +214,16 @@ func (r *round) crashAtSaves() {
 		crashes = crashes[:r.few()]
 	}
 
+	// Taking a snapshot has saves of its own. After an installation, it would replace what the duty should reveal.
+	compacts := r.mayCompact() && r.want.CatchUp == ByEntries
+	if compacts {
+		r.c.SnapshotEvery(r.victim, 1)
+	}
+
 	for n, saves := range crashes {
 		crashed := r.crashAtSave(saves)
 		if !crashed {
-			return
+			break
 		}
 
 		r.recordFault()
@@ -226,6 +232,9 @@ func (r *round) crashAtSaves() {
 		} else {
 			r.c.Restart(r.victim)
 		}
+	}
+	if compacts {
+		r.c.SnapshotEvery(r.victim, 0)
 	}
 }
 

@@ -18,8 +18,7 @@ const (
 // shapeLog makes the victim and the bystander absent, and lets the others go on until the victim's log has the wanted
 // shape.
 func (r *round) shapeLog(leader int) {
-	// In a third of the runs, the round may begin with an empty log after a snapshot.
-	if r.c.Features().Snapshots && r.c.Seed()%3 == 1 && !r.oneIn(4) {
+	if r.mayCompact() && !r.oneIn(4) { // The round begins with an empty log after a snapshot.
 		r.compact(pick(r.rand, []int{r.victim}, r.present())...)
 	}
 
@@ -152,6 +151,9 @@ func (r *round) trailingEntries() int {
 	}
 	return min(r.c.TrailingEntries(), maxTrailing)
 }
+
+// mayCompact reports whether replicas take snapshots that no factor asks for. They do in a third of the runs.
+func (r *round) mayCompact() bool { return r.c.Features().Snapshots && r.c.Seed()%3 == 1 }
 
 // compact makes replicas take a snapshot of a new entry. They take no further ones, which could replace a damaged
 // snapshot before the damage shows.
