@@ -2,8 +2,10 @@ package mutants
 
 import (
 	"cmp"
+	"encoding/json"
 	"flag"
-	"fmt"
+	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -15,20 +17,35 @@ import (
 )
 
 var (
-	ratesFlag     = flag.Int("rates", 0, "run TestRates with this many seeds for each bug, form and scenario")
+	ratesFlag     = flag.Bool("rates", false, "run TestRates")
+	updateFlag    = flag.Bool("update", false, "write the results of TestRates to "+ratesFile)
 	scenariosFlag = flag.String("scenarios", "",
-		"the scenarios of TestRates, such as chaos/.* (default: the one in the header of each patch)")
+		"the scenarios of TestRates, such as chaos/Ambush (default: the one in the header of each patch)")
+)
+
+// ratesFile records, by [patch.key], in how many trials the scenario in the header of a patch caught its bug.
+const ratesFile = "rates.json"
+
+const (
+	// trials is the number of default runs that measure a detection rate.
+	trials = 5
+	// trialDistance separates the first seeds of the trials. It is more than any scenario's default number of seeds.
+	trialDistance = 1000
+	// maxDrop is how far a rate may fall below the recorded one by chance.
+	maxDrop = 3
 )
 
 // TestRates measures how often a scenario catches each bug, on each form of the reference. A scenario that was tuned
-// on the plain reference may never catch the same bug behind a pre-vote or a no-op entry. A missed bug does not fail
-// the test, because a patch need not have an effect in every form.
+// on the plain reference may never catch the same bug behind a pre-vote or a no-op entry. A patch need not have an
+// effect in every form, so only a drop from the recorded rate fails the test.
 func TestRates(t *testing.T) {
-	if *ratesFlag <= 0 {
-		t.Skip("this is a benchmark; run it with -rates=5")
+	if !*ratesFlag {
+		t.Skip("this is a benchmark; run it with -rates")
 	}
+	require.False(t, *updateFlag && *scenariosFlag != "", "-update records the rates without -scenarios")
 	patches, err := findPatches()
 	require.NoError(t, err)
+	recorded := readRates(t)
 
 	var selected []*patch
 	dir := t.TempDir()
@@ -44,70 +61,72 @@ func TestRates(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, p.err)
 			for _, form := range p.forms() {
-				t.Run(constructors[form.needs], func(t *testing.T) { measureRates(t, binary, form) })
+				t.Run(constructors[form.needs], func(t *testing.T) {
+					caught := measureRate(t, binary, form, cmp.Or(*scenariosFlag, p.scenario))
+					recorded.check(t, form, caught)
+				})
 			}
 		})
 	}
 }
 
-// measureRates logs a line for each scenario that it runs on one form of a bug.
-func measureRates(t *testing.T, binary string, p *patch) {
-	scenarios := cmp.Or(*scenariosFlag, p.scenario)
-	r, _ := run(t, binary, p, scenarios, *seedFlag, *ratesFlag,
-		"-raft.isolate", "-raft.procs=1", efficient(p.isPerformanceBug()))
-	require.NotEmpty(t, r.Runs, "no scenario ran for %q", scenarios)
-	for _, rate := range ratesOf(r) {
-		t.Logf("%s: %v", p.key(), rate)
-	}
-}
-
-// A rate says how often one scenario has caught one bug.
-type rate struct {
-	scenario   string
-	runs       int
-	caught     int           // the runs that failed because of the implementation
-	notReached int           // the runs that passed without reaching their target state
-	wall       time.Duration // the real time of all runs
-}
-
-// ratesOf returns the rate of each scenario in the results.
-func ratesOf(r *results.Results) (rates []rate) {
-	for _, run := range r.Runs { // sorted by scenario
-		if len(rates) == 0 || rates[len(rates)-1].scenario != run.Name() {
-			rates = append(rates, rate{scenario: run.Name()})
-		}
-		current := &rates[len(rates)-1]
-		current.runs++
-		current.wall += run.Wall
-		switch {
-		case run.Failed() && !run.IsInconclusive():
-			current.caught++
-		case !run.Failed() && run.NotReached != "":
-			current.notReached++
+// measureRate returns in how many trials the scenarios catch a bug with their default numbers of seeds.
+func measureRate(t *testing.T, binary string, p *patch, scenarios string) (caught int) {
+	var runs int
+	var cpu time.Duration
+	for trial := range trials {
+		r, took := run(t, binary, p, scenarios, *seedFlag+trial*trialDistance, defaultSeeds,
+			"-raft.isolate", "-raft.procs=1", "-test.failfast", efficient(p.isPerformanceBug()))
+		require.NotEmpty(t, r.Runs, "no scenario ran for %q", scenarios)
+		runs += len(r.Runs)
+		cpu += took
+		if slices.ContainsFunc(r.Runs, isCatch) {
+			caught++
 		}
 	}
-	return rates
+
+	t.Logf("%s: %s caught it in %d of %d trials (%d runs, %.1f CPU seconds)",
+		p.key(), scenarios, caught, trials, runs, cpu.Seconds())
+	return caught
 }
 
-func (r rate) String() string {
-	return fmt.Sprintf("%s caught it in %d of %d seeds (%d not reached, %.2f s)",
-		r.scenario, r.caught, r.runs, r.notReached, r.wall.Seconds())
+// isCatch reports whether a run has failed because of the implementation.
+func isCatch(run results.Run) bool { return run.Failed() && !run.IsInconclusive() }
+
+// recordedRates is the content of ratesFile. It is safe for concurrent use.
+type recordedRates struct {
+	mu     sync.Mutex
+	caught map[string]int
+}
+
+func readRates(t *testing.T) *recordedRates {
+	content, err := os.ReadFile(ratesFile)
+	require.NoError(t, err)
+	r := &recordedRates{}
+	require.NoError(t, json.Unmarshal(content, &r.caught), ratesFile)
+	return r
+}
+
+// check compares a rate with the recorded one, or records it if -update is set.
+func (r *recordedRates) check(t *testing.T, p *patch, caught int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	switch before := r.caught[p.key()]; {
+	case *updateFlag:
+		r.caught[p.key()] = caught
+		content, err := json.MarshalIndent(r.caught, "", "\t")
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(ratesFile, append(content, '\n'), 0o666))
+	case *scenariosFlag == "" && before-caught > maxDrop:
+		t.Errorf("%s catches the bug in %d of %d trials, but %s has %d: %s",
+			p.scenario, caught, trials, ratesFile, before, p.what)
+	}
 }
 
 func TestOnlyVerdictsCountAsCaught(t *testing.T) {
-	runs := []results.Run{
-		{Failure: &rules.Failure{Property: rules.OneVote}},
-		{Failure: &rules.Failure{Property: rules.NoExit, External: true}},
-		{Failure: &rules.Failure{Property: rules.Efficiency}, Excuse: "only a warning"},
-		{NotReached: "no second candidate"},
-		{},
-	}
-	for i := range runs {
-		runs[i].Suite = "election"
-		runs[i].Scenario = "A"
-	}
-	runs = append(runs, results.Run{Suite: "election", Scenario: "B"})
-
-	want := []rate{{scenario: "election/A", runs: 5, caught: 1, notReached: 1}, {scenario: "election/B", runs: 1}}
-	require.Equal(t, want, ratesOf(&results.Results{Runs: runs}))
+	require.True(t, isCatch(results.Run{Failure: &rules.Failure{Property: rules.OneVote}}))
+	require.False(t, isCatch(results.Run{Failure: &rules.Failure{Property: rules.NoExit, External: true}}))
+	require.False(t, isCatch(results.Run{Failure: &rules.Failure{Property: rules.Efficiency}, Excuse: "a warning"}))
+	require.False(t, isCatch(results.Run{NotReached: "no second candidate"}))
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -63,9 +62,7 @@ var textbookBugs = map[string]string{
 	"election/votes-kept-across-terms": "election/(VotesOfTwoTerms|LateVoteRequests)",
 }
 
-// A textbook bug must be caught by the default runs that start at firstSeeds, except for maxMisses of them.
-var firstSeeds = []int{1, 1001, 2001, 3001, 4001}
-
+// maxMisses is the number of trials that may miss a textbook bug.
 const maxMisses = 1
 
 // TestTextbookBugs checks that pre-votes, no-op entries and leases do not hide the best-known bugs from a user.
@@ -94,17 +91,8 @@ func TestTextbookBugs(t *testing.T) {
 }
 
 func testTextbookBug(t *testing.T, binary string, p *patch) {
-	var missed []int
-	for _, first := range firstSeeds {
-		r, _ := run(t, binary, p, p.scenario, first, defaultSeeds, "-raft.isolate", "-test.failfast", efficient(false))
-		if r.Verdict() != results.Failed {
-			missed = append(missed, first)
-			continue
-		}
-		failed := r.Groups()[0].Runs[0]
-		t.Logf("%s, seed %d: %s", failed.Name(), failed.Seed, failed.Failure.Property)
-	}
-	if len(missed) > maxMisses {
-		t.Errorf("%s misses the bug in the default runs that start at the seeds %v: %s", p.scenario, missed, p.what)
+	caught := measureRate(t, binary, p, p.scenario)
+	if caught < trials-maxMisses {
+		t.Errorf("%s catches the bug in only %d of %d default runs: %s", p.scenario, caught, trials, p.what)
 	}
 }

@@ -29,6 +29,14 @@ const (
 
 const figure3 = "§3, Figure 3"
 
+// These constants divide a default run of a Raft among the random scenarios. internal/mutants/README.md has the
+// detection rates on which they are based.
+const (
+	swarmSeeds       = 40
+	ambushCycles     = 4 // through the list setups
+	combinationSeeds = 2 * combination.Seeds
+)
+
 // generators returns all random scenarios. Those for programs depend on the description of one.
 func generators(p programiface.Program) []randomScenario {
 	of := func(name, claim, paper string, replicas, seeds int) scenario.Scenario {
@@ -45,9 +53,9 @@ func generators(p programiface.Program) []randomScenario {
 		absence = "A write takes effect once, also if its client is cut off for minutes and then repeats it."
 	)
 	return append([]randomScenario{
-		{of("Swarm", raftClaim, figure3, maxSwarmReplicas, 15), Raft, generateSwarm},
-		{of("Ambush", raftAmbush, figure3, 9, 3*len(setups)), Raft, generateAmbush},
-		{of("Combinations", combinations, "§5.3, Figure 7", 5, combination.Seeds), Raft, generateCombinations},
+		{of("Swarm", raftClaim, figure3, maxSwarmReplicas, swarmSeeds), Raft, generateSwarm},
+		{of("Ambush", raftAmbush, figure3, 9, ambushCycles*len(setups)), Raft, generateAmbush},
+		{of("Combinations", combinations, "§5.3, Figure 7", 5, combinationSeeds), Raft, generateCombinations},
 		{of("AbsentClients", absence, "thesis §6.3", 3, 2), Service, generateAbsences},
 		{of("Swarm", serviceClaim, figure3, maxSwarmReplicas, 20), Service, generateSwarm},
 		{of("Ambush", serviceAmbush, figure3, 9, 10), Service, generateAmbush},
