@@ -167,7 +167,7 @@ var hashicorpTextbook = []textbookBug{
 		"r.getCommitIndex() >= r.leaderState.commitment.startIndex", "SWAP(OLD, true)",
 	},
 	{
-		"read without a quorum", "reads/ForgetfulVoters", "raft.go",
+		"read without a quorum", "reads/(ForgetfulVoters|.*Handover|.*Pause.*|.*Confirm)", "raft.go",
 		"v.quorumSize == 1", "SWAP(OLD, true)",
 	},
 }
