@@ -35,9 +35,15 @@ func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
 		return read, 0, false
 	}
 
+	term, ok = v.isDeposedAt(read)
+	return read, term, ok
+}
+
+// isDeposedAt is [failureTrace.deposedRead] for a given read.
+func (v *failureTrace) isDeposedAt(read trace.Event) (term int, ok bool) {
 	led := latest(v.sentBy(read.From), func(x *exchange) bool { return isReplication(&x.Message) })
 	if led == nil {
-		return read, 0, false
+		return 0, false
 	}
 	term = led.Term
 
@@ -47,7 +53,7 @@ func (v *failureTrace) deposedRead() (read trace.Event, term int, ok bool) {
 	missesOwnEntry := slices.ContainsFunc(v.past, func(e trace.Event) bool {
 		return e.Kind == trace.Applied && e.From == read.From && e.At < read.Since && e.Index > read.Index
 	})
-	return read, term, wasDeposed && !missesOwnEntry
+	return term, wasDeposed && !missesOwnEntry
 }
 
 // countsEarlierReplies detects [raftiface.FactCountsEarlierReplies]. A reply to a request from before the read does not
@@ -131,7 +137,22 @@ func (v *failureTrace) confirmationsOf(read trace.Event, term int) []*exchange {
 // readsUnconfirmed detects [raftiface.FactUnconfirmedRead]. The leader has relied on a lease (thesis, section 6.4.1):
 // it answered at once, knew of no successor, and had recently heard from a quorum.
 func readsUnconfirmed(v *failureTrace) bool {
-	read, term, ok := v.deposedRead()
+	read, ok := v.staleRead()
+	if !ok {
+		return false
+	}
+
+	// A follower's read counts as a read at its leader, at the time when the request arrived there.
+	return v.reliedOnLease(read) || slices.ContainsFunc(v.received, func(x *exchange) bool {
+		mayBeForwarded := x.from == read.From && x.Kind == raftiface.MessageOther && x.begin >= read.Since
+		atLeader := trace.Event{From: x.to, Index: read.Index, Since: x.begin, At: x.begin}
+		return mayBeForwarded && v.reliedOnLease(atLeader)
+	})
+}
+
+// reliedOnLease is [readsUnconfirmed] for a read at a leader.
+func (v *failureTrace) reliedOnLease(read trace.Event) bool {
+	term, ok := v.isDeposedAt(read)
 	if !ok {
 		return false
 	}
