@@ -32,6 +32,9 @@ func (s Schedule) run(simulation *sim.Sim, w runner) {
 
 	c.AllowOutage(time.Duration(s.Length) - c.Now())
 
+	if len(s.Operations) > 0 {
+		c.NoteOtherLoad()
+	}
 	s.startClients(c)
 	s.performActions(c)
 }

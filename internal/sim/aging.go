@@ -53,7 +53,8 @@ type measurement struct {
 	fastestWrite time.Duration
 	medianWrite  time.Duration
 	burst        time.Duration // the latency of a write that follows a burst
-	messages     int           // during the writes and the burst
+	busyTime     time.Duration // the duration of the writes and the burst, including a client's search for the leader
+	messages     int           // during busyTime
 	bytes        int           // likewise
 	idleMessages int
 	idleBytes    int
@@ -84,7 +85,7 @@ func (m *linkMeter) take() (messages, bytes int) {
 // suspect. The first call measures the fresh cluster, and later ones warn if the cluster has become much worse.
 func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 	leader := s.Roles().Leader
-	if !slices.Contains(voters, leader) || len(voters) < 3 || s.dataTime() > 0 {
+	if !slices.Contains(voters, leader) || len(voters) < 3 || s.dataTime() > 0 || s.performance.hasOtherLoad {
 		return
 	}
 
@@ -127,6 +128,10 @@ func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 	}
 }
 
+// NoteOtherLoad says that clients may be active during probes. It turns off [Sim.ProbeSpeed], which cannot tell their
+// traffic from that of its workload.
+func (s *Sim) NoteOtherLoad() { s.performance.hasOtherLoad = true }
+
 // measure runs the workload once. ok is false if something disturbed it.
 func (s *Sim) measure(leader, follower int, w Workload) (m measurement, ok bool) {
 	s.Step()
@@ -151,6 +156,7 @@ func (s *Sim) measure(leader, follower int, w Workload) (m measurement, ok bool)
 		m.burst, ok = w.Write(leader)
 	}
 	s.Sleep(PollInterval) // The follower may be told of the last commit.
+	m.busyTime = s.Now() - m.at
 	m.messages, m.bytes = meter.take()
 
 	s.Sleep(s.idlePeriod())
@@ -168,6 +174,7 @@ func bestOf(a, b measurement) measurement {
 		fastestWrite: min(a.fastestWrite, b.fastestWrite),
 		medianWrite:  min(a.medianWrite, b.medianWrite),
 		burst:        min(a.burst, b.burst),
+		busyTime:     min(a.busyTime, b.busyTime),
 		messages:     min(a.messages, b.messages),
 		bytes:        min(a.bytes, b.bytes),
 		idleMessages: min(a.idleMessages, b.idleMessages),
@@ -193,6 +200,11 @@ func (s *Sim) compare(fresh, aged measurement) *rules.Failure {
 		}
 	}
 
+	// Heartbeats go on while a client looks for the leader, and how long that takes depends on which replica leads.
+	extraPeriods := float64(max(0, aged.busyTime-fresh.busyTime)) / float64(s.idlePeriod())
+	extraMessages := int(extraPeriods * float64(trafficFactor*fresh.idleMessages+messageSlack))
+	extraBytes := int(extraPeriods * float64(trafficFactor*fresh.idleBytes+byteSlack))
+
 	const link = " between the leader and a follower "
 	idle := fmt.Sprintf("in %v without commands", s.idlePeriod())
 	for _, t := range []struct {
@@ -201,8 +213,8 @@ func (s *Sim) compare(fresh, aged measurement) *rules.Failure {
 	}{
 		{"messages" + link + idle, fresh.idleMessages, aged.idleMessages, messageSlack},
 		{"bytes" + link + idle, fresh.idleBytes, aged.idleBytes, byteSlack},
-		{"messages" + link + "for the same writes", fresh.messages, aged.messages, messageSlack},
-		{"bytes" + link + "for the same writes", fresh.bytes, aged.bytes, byteSlack},
+		{"messages" + link + "for the same writes", fresh.messages, aged.messages, messageSlack + extraMessages},
+		{"bytes" + link + "for the same writes", fresh.bytes, aged.bytes, byteSlack + extraBytes},
 	} {
 		if limit := trafficFactor*t.fresh + t.slack; t.aged > limit {
 			what := fmt.Sprintf(format, t.what, t.aged, t.fresh, limit)

@@ -53,7 +53,7 @@
 //	triggers.go  NoteLeader, NoteAcknowledgement
 //	probe.go     RunProbe, CountGuarantee
 //	speed.go     TimeRecovery, which looks for pauses in a recovery; see also stopwatch.go
-//	aging.go     ProbeSpeed, which compares an aged cluster with the fresh one
+//	aging.go     ProbeSpeed, which compares an aged cluster with the fresh one, and NoteOtherLoad
 //	monitor.go   PollStates, FollowMessages, Throttle
 //	evidence.go  CountFault, CountIfBlocked, FaultsInEffect, NoteInstall, NoteNotReached
 //	failure.go   Failure and FailureFrom make one. Report and ReportPanic return; Fail, FailWith and FailBecause end

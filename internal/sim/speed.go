@@ -17,6 +17,8 @@ type performance struct {
 
 	meter atomic.Pointer[linkMeter] // counts the traffic of the workload that is being measured, or nil
 	fresh *measurement              // the first measurement of ProbeSpeed, or nil
+
+	hasOtherLoad bool // see [Sim.NoteOtherLoad]
 }
 
 // baseElectionTimeout is the longest election timeout for which the times of [Sim.Scaled] are chosen.

@@ -53,7 +53,7 @@
 //   - promises that follow in the given order: refusals, changes, transfers, quorums (a quorum
 //     commits without its leader), minority (it elects no leader), restarts, costs, speed (a workload
 //     costs as much as at first) and handover (a leader that is shut down has a successor at once). The last
-//     one is always grows (a small cluster gets more voters).
+//     one is always grows (a small cluster gets more voters). A schedule with operations skips speed.
 //
 // A service has only the promises spare, late and speed, and a whole program has spare and minorities (each server is
 // cut off once, and the others accept writes). A file with an action
