@@ -17,6 +17,9 @@ func (r *round) performDuty() {
 		r.campaign(r.victim)
 	case Quorum:
 		r.formBareQuorum()
+		if r.reached.Duty == "" && r.want.Members != Stable {
+			r.formBareQuorum() // A probe relies on a new configuration only after an earlier probe has spread it.
+		}
 		return
 	}
 
@@ -29,6 +32,9 @@ func (r *round) performDuty() {
 		r.releaseBacklog(AfterCatchUp)
 		r.release(r.isBacklog, atOnce) // those that the fault has delayed
 		r.c.Sleep(sim.PollInterval)
+		if r.want.Backlog == AfterCatchUp && !caughtUp {
+			r.reached.Backlog = ""
+		}
 	}
 
 	if r.want.Duty == Restarting && caughtUp {
@@ -93,7 +99,8 @@ func (r *round) campaign(candidate int) {
 	r.cutOff(r.bystander)
 }
 
-// formBareQuorum cuts off the leader, and checks that the remaining voters recover if they are a quorum.
+// formBareQuorum cuts off as many replicas as a quorum with the victim can spare, beginning with the leader, and checks
+// that the remaining voters recover.
 func (r *round) formBareQuorum() {
 	leader := r.c.Roles().Leader
 	if leader == r.victim {
@@ -104,9 +111,10 @@ func (r *round) formBareQuorum() {
 	}
 
 	r.c.Block(append([]int{leader}, r.c.Others(leader, r.victim)...), sim.BlockVoters, sim.Lose)
+	isNeeded := r.c.Members().Votes(r.victim)
 	before := r.c.GuaranteeCount(sim.Spare)
 	r.c.Probe([]sim.Guarantee{sim.Spare, cluster.Idle})
-	if r.c.GuaranteeCount(sim.Spare) > before {
+	if isNeeded && r.c.GuaranteeCount(sim.Spare) > before {
 		r.reached.Duty = Quorum
 	}
 }

@@ -70,7 +70,7 @@ const (
 	Lost          Backlog = "lost"
 	InOrder       Backlog = "in-order"       // It arrives when the victim returns.
 	Reordered     Backlog = "reordered"      // Likewise, but the oldest message of each link arrives last.
-	AfterCatchUp  Backlog = "after-catch-up" // It arrives when the victim is an up-to-date follower.
+	AfterCatchUp  Backlog = "after-catch-up" // It arrives when the victim has caught up.
 	AfterElection Backlog = "after-election" // It arrives when the victim leads and has uncommitted entries.
 )
 
@@ -118,9 +118,9 @@ type Duty string
 
 // These are the duties.
 const (
-	Voting      Duty = "vote"     // It is asked for its vote, by the bystander if there is one.
+	Voting      Duty = "vote"     // Another replica asks its voters for votes: the bystander, if there is one.
 	Campaigning Duty = "campaign" // It campaigns with the log that the fault has left.
-	Quorum      Duty = "quorum"   // It is part of a bare quorum that has lost its leader.
+	Quorum      Duty = "quorum"   // It is part of a bare quorum without the leader, unless it leads itself.
 	Restarting  Duty = "restart"  // It catches up, and then restarts from what it has saved.
 	Leading     Duty = "lead"     // It catches up, and then leads.
 )
@@ -193,7 +193,8 @@ func (f Factors) contradiction() error {
 	case f.Fault == SaveError && f.Step != BeforeSave:
 		return fmt.Errorf("a %s has the step %q; want %q", SaveError, f.Step, BeforeSave)
 	case f.Step.isSave() && (f.Fault != Crash && f.Fault != SaveError || f.End == Peer):
-		return fmt.Errorf(`the step %q has a %s of %q; want a crash of "victim" or "both"`, f.Step, f.Fault, f.End)
+		return fmt.Errorf(`the step %q has a %s of %q; want a crash or save-error of "victim" or "both"`,
+			f.Step, f.Fault, f.End)
 	case f.Duty == Quorum && (f.Backlog == AfterCatchUp || f.Backlog == AfterElection):
 		return fmt.Errorf(`the duty "quorum" ends the round before the backlog %q; want another one`, f.Backlog)
 	case f.Fault == Transfer && f.End == Both:

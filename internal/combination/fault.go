@@ -65,9 +65,10 @@ func (r *round) injectOnce() bool {
 	}
 
 	r.reached.Step = r.want.Step
-	injected := r.inject(r.targets())
+	targets := r.targets()
+	injected := r.inject(targets)
 	if injected {
-		r.recordFault()
+		r.recordFault(targets...)
 	}
 	r.c.ForgetTriggers()
 	return true
@@ -145,17 +146,20 @@ func (r *round) inject(targets []int) bool {
 		r.c.Restart(targets...)
 	case Shutdown:
 		for _, i := range targets {
-			r.c.Shutdown(i)
+			if r.c.IsUp(i) {
+				r.c.Shutdown(i)
+			}
 			r.c.Restart(i)
 		}
 	case Partition:
 		r.partition(targets)
 	case Delay:
-		r.holdFrom(targets...)
+		hasHeld := r.holdFrom(targets...)
 		r.c.Write(r.few())
 		r.c.Read()
 		r.c.Sleep(r.c.Heartbeat() / 4)
 		r.updateNetwork()
+		return hasHeld()
 	case Slowness:
 		r.slowDown(targets)
 		return true // It takes effect at the next save or entry.
@@ -226,9 +230,11 @@ func (r *round) crashAtSaves() {
 			break
 		}
 
-		r.recordFault()
+		r.recordFault(r.victim)
 		if r.want.End == Both && n == 0 { // Each new term costs the victim a save, so it could never get further.
-			r.c.Reboot(r.targets()...)
+			targets := r.targets()
+			r.c.Reboot(targets...)
+			r.recordFault(targets...)
 		} else {
 			r.c.Restart(r.victim)
 		}
@@ -241,6 +247,8 @@ func (r *round) crashAtSaves() {
 // crashAtSave lets the victim complete some saves, and reports whether it then crashed.
 func (r *round) crashAtSave(saves int) bool {
 	switch {
+	case !r.c.IsUp(r.victim): // An earlier action of the schedule has left a crash point.
+		return false
 	case r.want.Step == AfterSave:
 		r.c.CrashAfterSave(r.victim, saves)
 	case r.reached.Step == "":
@@ -259,22 +267,35 @@ func (r *round) crashAtSave(saves int) bool {
 
 // failSaves lets one of the victim's next saves fail while it catches up, and one of its peer's if both ends are hit.
 func (r *round) failSaves() {
-	before := r.c.FailedSaves()
-	for _, i := range r.targets() {
+	targets := r.targets()
+	before := map[int]int{}
+	for _, i := range targets {
+		before[i] = r.c.FailedSaves(i)
 		r.c.FailSave(i, r.few())
 	}
 	for range maxFew {
 		r.commit(1)
 	}
 	r.awaitCatchUp(r.victim)
-	if r.c.FailedSaves() > before {
-		r.recordFault()
+
+	hit := slices.DeleteFunc(targets, func(i int) bool { return r.c.FailedSaves(i) == before[i] })
+	if slices.Contains(hit, r.victim) {
+		r.recordFault(hit...)
 	}
 }
 
-// recordFault records that the fault has taken effect at its step.
-func (r *round) recordFault() {
+// recordFault records that the fault has hit one or two replicas at its step.
+func (r *round) recordFault(hit ...int) {
 	r.reached.Step = r.want.Step
 	r.reached.Fault = r.want.Fault
-	r.reached.End = r.want.End
+
+	end := Peer
+	if len(hit) > 1 {
+		end = Both
+	} else if hit[0] == r.victim {
+		end = Victim
+	}
+	if end == r.want.End {
+		r.reached.End = end
+	}
 }

@@ -3,6 +3,7 @@ package combination
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -49,18 +50,26 @@ func (r *round) connectAbsent() {
 // updateNetwork makes the network follow r.absent and r.candidate.
 func (r *round) updateNetwork() { r.holdFrom() }
 
-// holdFrom is like updateNetwork, but also holds the messages from some replicas until the next update.
-func (r *round) holdFrom(senders ...int) {
+// holdFrom is like updateNetwork, but also holds the messages from some replicas until the next update. hasHeld
+// reports whether that has stopped a message which would have arrived otherwise.
+func (r *round) holdFrom(senders ...int) (hasHeld func() bool) {
 	// The gate runs on other goroutines, so it uses copies.
 	absent := slices.Clone(r.absent)
 	candidate := r.candidate
+	var held atomic.Bool
 
 	r.c.BlockIf(r.describeBlock(senders), func(from, to int, m *trace.Message) bool {
-		if slices.Contains(absent, from) || slices.Contains(absent, to) || slices.Contains(senders, from) {
+		if slices.Contains(absent, from) || slices.Contains(absent, to) {
+			return true
+		}
+		if slices.Contains(senders, from) {
+			held.Store(true)
 			return true
 		}
 		return candidate != none && from != candidate && !sim.IsReply(m) && (to != candidate || isKnownRequest(m))
 	})
+	held.Store(false) // A new gate also sees the messages that were held before.
+	return held.Load
 }
 
 // isKnownRequest reports whether a message that is not known to be a reply is certainly a request.

@@ -15,7 +15,7 @@ const Seeds = 47
 // alternate between the two halves of the combinations and eventually visit every share.
 const stride = Seeds/2 + 1
 
-// saveWeight is how often each combination with a crash at a save occurs. Every other step goes with several faults,
+// saveWeight is how often each combination with a fault at a save occurs. Every other step goes with more faults,
 // and a recovery has several saves.
 const saveWeight = 4
 

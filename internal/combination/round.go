@@ -45,6 +45,7 @@ func Run(c *cluster.Cluster, f Factors) {
 }
 
 func (r *round) run() {
+	r.c.RestartAll() // An earlier action of the schedule may have crashed replicas.
 	r.restoreVoters()
 	leader := r.awaitLeader()
 	if leader == none || len(r.followers(leader)) == 0 {

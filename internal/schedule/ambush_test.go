@@ -15,9 +15,10 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+var testLimits = bubble.Limits{Timeout: time.Minute, Memory: 2048}
+
 func play(t *testing.T, impl raftiface.Implementation, sc scenario.Scenario) *rules.Result {
-	limits := bubble.Limits{Timeout: time.Minute, Memory: 2048}
-	return scenario.Raft(impl).Play(t, sc, sim.Config{Seed: *sc.Seed, Limits: limits})
+	return scenario.Raft(impl).Play(t, sc, sim.Config{Seed: *sc.Seed, Limits: testLimits})
 }
 
 func TestAmbushNeedsOnlyDeclaredFeatures(t *testing.T) {
@@ -32,7 +33,6 @@ func TestAmbushNeedsOnlyDeclaredFeatures(t *testing.T) {
 	}
 }
 
-// TestAmbushRepeatsFromItsFile uses the Raft with all features, which no other test of this package runs.
 func TestAmbushRepeatsFromItsFile(t *testing.T) {
 	for seed := range uint64(4) {
 		s := generateAmbush(Raft, seed, raft.Full())

@@ -12,11 +12,10 @@ import (
 
 // evidence records how much of its scenario a run has really tested.
 type evidence struct {
-	notReached  atomic.Pointer[string] // the text of the first Require that did not hold
-	faults      atomic.Int64           // number of faults that took effect
-	blocked     atomic.Int64           // how often a link was cut or began to hold messages
-	failedSaves atomic.Int64           // how often TrySave returned an error
-	installed   atomic.Bool            // a replica has received a snapshot, or may have
+	notReached atomic.Pointer[string] // the text of the first Require that did not hold
+	faults     atomic.Int64           // number of faults that took effect
+	blocked    atomic.Int64           // how often a link was cut or began to hold messages
+	installed  atomic.Bool            // a replica has received a snapshot, or may have
 
 	mu           sync.Mutex
 	guarantees   map[string]int // how often each was checked

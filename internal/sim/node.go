@@ -35,6 +35,7 @@ type node struct {
 	inbound      inbound
 
 	snapshotsReceived atomic.Int64 // see [Sim.SnapshotsReceived]
+	failedSaves       atomic.Int64 // see [Sim.FailedSaves]
 }
 
 // running returns the node's instance, or nil if it is down or still starting.

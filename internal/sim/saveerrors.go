@@ -22,7 +22,7 @@ type saveError struct {
 func (s *Sim) FailSave(node, k int) {
 	report := func() {
 		s.CountFault()
-		s.evidence.failedSaves.Add(1)
+		s.nodes[node].failedSaves.Add(1)
 		s.AllowOutage(0) // A leader may step down, so the liveness timeouts start over.
 		s.observer.NoteFailedSave(node)
 		s.Note("a save of replica %d fails", node)
@@ -33,8 +33,8 @@ func (s *Sim) FailSave(node, k int) {
 	})
 }
 
-// FailedSaves returns how many saves have failed so far.
-func (s *Sim) FailedSaves() int { return int(s.evidence.failedSaves.Load()) }
+// FailedSaves returns how many saves of a node have failed so far.
+func (s *Sim) FailedSaves(node int) int { return int(s.nodes[node].failedSaves.Load()) }
 
 func (s *storage) setSaveError(e *saveError) {
 	s.mu.Lock()
