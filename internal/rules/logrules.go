@@ -149,7 +149,8 @@ func checkFollowerPersisted(m *model, s sentMessage) *InvalidMessage {
 		if !received || savesAtReceipt < s.event.Saves {
 			continue
 		}
-		if entry.Index <= r.installed.Index || m.mayHaveLed(entry.Term, s.from) {
+		isBootstrap := entry.Index == 1 && m.leaders[entry.Term] == nil
+		if isBootstrap || entry.Index <= r.installed.Index || m.mayHaveLed(entry.Term, s.from) {
 			continue // The follower may have stored the entry before a request carried it.
 		}
 
