@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -100,6 +101,10 @@ func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 		return
 	}
 
+	// Jitter would reorder pipelined requests, and the resulting retries would make the traffic a matter of chance.
+	s.setConditionsUnlessThrottled(labrpc.Conditions{Delay: labrpc.Reliable.Delay})
+	defer s.setConditionsUnlessThrottled(labrpc.Reliable)
+
 	aged, ok := s.measure(leader, suspect, w)
 	if !ok {
 		return
@@ -125,6 +130,12 @@ func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 			maxMeasurements, aged.at.Seconds(), leader, suspect, absent, fresh.at.Seconds())
 		f.What = append(f.What, how)
 		s.warn(s.explainSizes(*f))
+	}
+}
+
+func (s *Sim) setConditionsUnlessThrottled(c labrpc.Conditions) {
+	if !s.performance.isThrottled.Load() {
+		s.net.SetConditions(c)
 	}
 }
 
