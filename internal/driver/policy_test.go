@@ -175,3 +175,19 @@ func TestConsequencesAreNotRepeated(t *testing.T) {
 	require.Equal(t, []bool{true, true}, []bool{p.add(cause), p.claimReplay(cause)})
 	require.Equal(t, []bool{false, false}, []bool{p.add(effect), p.claimReplay(effect)})
 }
+
+func TestLongExcusedRunIsReplayedOnlyOnRequest(t *testing.T) {
+	isReplayed := func(plan Plan, excuse string, events int) bool {
+		var r run
+		r.Failure = &rules.Failure{Property: rules.CatchUpLiveness}
+		r.Excuse = excuse
+		r.Events = events
+		s := &task{Driver: newDriver(t, plan, raftiface.Implementation{})}
+		return s.claimReplay(r)
+	}
+	const long = maxExcusedEvents + 1
+	require.False(t, isReplayed(Plan{}, "why", long))
+	require.True(t, isReplayed(Plan{}, "why", maxExcusedEvents))
+	require.True(t, isReplayed(Plan{}, "", long))
+	require.True(t, isReplayed(Plan{Seeds: 1, IsSingleScenario: true}, "why", long))
+}

@@ -83,6 +83,10 @@ func (s *task) reportEarly(r run) {
 	}
 }
 
+// maxExcusedEvents is the length of the longest excused run that is replayed unasked. A known livelock can have ten
+// times as many events, and a replay with their contents costs as much as dozens of other runs.
+const maxExcusedEvents = 20_000
+
 // claimReplay reports whether the driver should replay a failed run, and records that in the policy. Without a replay,
 // the report lacks the contents of messages until the user runs the replay command.
 func (s *task) claimReplay(r run) bool {
@@ -90,6 +94,10 @@ func (s *task) claimReplay(r run) bool {
 		return false
 	}
 	if r.Abandoned || s.plan.ResultsOnly || s.plan.isWhatIf() {
+		return false
+	}
+	isAskedFor := s.plan.IsSingleScenario && s.plan.Seeds == 1
+	if r.IsExcused() && r.Events > maxExcusedEvents && !isAskedFor {
 		return false
 	}
 	return s.policy.claimReplay(r.Run)
