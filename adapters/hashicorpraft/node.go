@@ -2,6 +2,7 @@ package hashicorpraft
 
 import (
 	"bytes"
+	"regexp"
 
 	"github.com/hashicorp/raft"
 
@@ -35,8 +36,12 @@ func newNode(env raftiface.Env) (*Node, error) {
 // logWriter writes each line to a replica's log.
 type logWriter func(format string, args ...any)
 
+// pointer matches the addresses that the library logs at a leadership transfer, which differ between replays.
+var pointer = regexp.MustCompile(`=0x[0-9a-f]+`)
+
 // Write implements [io.Writer].
 func (logf logWriter) Write(p []byte) (int, error) {
-	logf("%s", bytes.TrimSuffix(p, []byte("\n")))
+	line := bytes.TrimSuffix(p, []byte("\n"))
+	logf("%s", pointer.ReplaceAll(line, []byte("=(pointer)")))
 	return len(p), nil
 }
