@@ -65,6 +65,9 @@ const (
 	// FactTruncatesInsideSnapshot is a follower that loses acknowledged entries after a delayed request, which begins
 	// inside a snapshot that the follower has installed over an older log.
 	FactTruncatesInsideSnapshot FactKind = "truncates-inside-snapshot"
+	// FactSaveFailsAfterTruncation is a follower that removed conflicting entries with one save, failed to store their
+	// replacements with the next, and has never applied them.
+	FactSaveFailsAfterTruncation FactKind = "save-fails-after-truncation"
 )
 
 // Facts about reads.
@@ -147,7 +150,7 @@ var factKinds = []FactKind{
 	FactRetriesWithoutPreVote, FactForgetsLedTerm,
 	FactCommitsEarlierTerm, FactSendsSuccessorsLog, FactBacktracksByOne, FactStopsAfterRejection, FactBacksOff,
 	FactRejectsAfterSnapshot, FactRejectsFirstEntry, FactResendsOlderSnapshot, FactInstallsOlderSnapshot,
-	FactTruncatesInsideSnapshot, FactSoleVoterReadsEarly,
+	FactTruncatesInsideSnapshot, FactSaveFailsAfterTruncation, FactSoleVoterReadsEarly,
 	FactCountsEarlierReplies, FactCountsNonVoters, FactUnconfirmedRead, FactSnapshotRevertsMembers,
 	FactObeysLateTimeoutNow, FactHeartbeatCancelsTimeoutNow, FactTransferOvertakesEntries, FactTransferNeverEnded,
 	FactUnknownCandidate, FactUncommittedRemoval, FactWaitsInOldConfiguration, FactAsksFormerVoters,

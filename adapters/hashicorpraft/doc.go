@@ -52,6 +52,17 @@
 //   - Features. The library supports Snapshots, CheckQuorum (its leader lease), ReadIndex,
 //     LeaderTransfer, Membership, Learners and Shutdown, and PreVote in one variant.
 //
+// # Where the adapter decides
+//
+// TransferLeadership checks the request before the library sees it. That is a translation: raftiface
+// wants a refusal at once, but the library's future does not tell a queued request from an accepted
+// one until the transfer has ended. So the library's own refusals are not tested.
+//
+// Three decisions are not translations, but avoid a panic on one of the library's goroutines, which
+// would end a plain go test. The save of the term never fails. Other saves fail only with raftcheck
+// exact. And the log store denies being monotonic while it has entries after its snapshot, because
+// the library would delete them. docs/findings.md describes the two bugs.
+//
 // # Snapshots
 //
 // The service provides its state at an index. The library takes a snapshot of the FSM a little

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -18,7 +19,10 @@ func Implementation() raftiface.Implementation {
 		TrailingEntries: fewTrailingLogs,
 		Features: raftiface.Features{
 			Snapshots: true, PreVote: true, CheckQuorum: true, ReadIndex: true, LeaderTransfer: true,
-			Membership: true, Learners: true, Shutdown: true, SaveErrors: true,
+			Membership: true, Learners: true, Shutdown: true,
+			// A failed save can make the library panic on its own goroutine. Without raftcheck exact that ends the
+			// process, and leaves no trace in which to recognize the known issue.
+			SaveErrors: bubble.IsExact(),
 		},
 		Options: raftiface.Options{
 			Timing:        raftiface.Timing{Election: 5 * time.Second, Heartbeat: 100 * time.Millisecond},

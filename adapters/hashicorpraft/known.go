@@ -171,6 +171,13 @@ var (
 			"gets the vote as a duplicate, without a comparison of the logs",
 		URL: "https://github.com/hashicorp/raft/issues/661",
 	}
+	keepsTruncatedLastIndex = raftiface.KnownIssue{
+		Fact:    raftiface.FactSaveFailsAfterTruncation,
+		Pattern: `log not found`,
+		Reason: "if StoreLogs fails after a truncation, a follower keeps its old last index, " +
+			"so it rejects the missing entries and panics when it tries to apply them",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1564",
+	}
 	transferLeaks = raftiface.KnownIssue{
 		// The transfer leaks together with the goroutine that waits for it. Either one alone is another bug.
 		Pattern: `\.leaderLoop\.func\d+\n.*\.leadershipTransfer$`,
@@ -190,6 +197,8 @@ var known = slices.Concat(
 	violating(sendsNewerEntries, "Term Update", "Leader Append-Only"),
 	violating(keepsHalfAVote, "Persist Before Reply", "Election Restriction"),
 	violating(truncatesAtTrailingLog, "Acknowledged Entries"),
+	violating(keepsTruncatedLastIndex, "Panic", "Acknowledged Entries"),
+	violating(keepsTruncatedLastIndex, "Catch-Up Liveness", "Commit Liveness", "Progress"),
 	violating(slowBacktracking, "Efficiency"),
 	violating(backsOff, "Recovery Time"),
 	violating(pipelineBlocks, "Catch-Up Liveness", "Commit Liveness", "Progress"),

@@ -41,6 +41,7 @@ type ballot struct{ term, candidate int }
 type vote struct {
 	candidate int
 	event     *trace.Event
+	instead   *vote // the first vote for another candidate after this one, or nil; see [model.mayHaveWithdrawn]
 }
 
 // hasVotedSince reports whether a replica has sent a vote at a time or later.
@@ -59,9 +60,7 @@ func (m *model) recordSent(s sentMessage) {
 
 	r := m.replicas[s.from]
 	if b, votes := s.ballot(); votes {
-		if _, voted := r.votes[b.term]; !voted || m.votedForLoser(s.from, b.term) {
-			r.votes[b.term] = vote{candidate: b.candidate, event: s.event}
-		}
+		m.recordVote(s, b)
 	}
 
 	switch s.Kind {
@@ -85,6 +84,20 @@ func (m *model) recordSent(s sentMessage) {
 	}
 
 	r.recordTerm(s)
+}
+
+// recordVote records the ballot in a message.
+func (m *model) recordVote(s sentMessage, b ballot) {
+	r := m.replicas[s.from]
+	latest := vote{candidate: b.candidate, event: s.event}
+	given, voted := r.votes[b.term]
+	switch {
+	case !voted || m.votedForLoser(s.from, b.term):
+		r.votes[b.term] = latest
+	case given.candidate != b.candidate && given.instead == nil:
+		given.instead = &latest
+		r.votes[b.term] = given
+	}
 }
 
 // recordTerm raises the lower bounds on the sender's term.

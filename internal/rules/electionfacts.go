@@ -213,8 +213,8 @@ func appendsInSuccessorsTerm(v *failureTrace) bool {
 	})
 }
 
-// wasDeposedWhileAppending reports whether a delayed leader answered its successor's heartbeat, while the successor's
-// entry for an index that the leader had not replicated yet was still waiting.
+// wasDeposedWhileAppending reports whether a delayed leader answered its successor's heartbeat before it had
+// replicated an index, and later acknowledged the successor's entry there. Any later leader may have asked for that.
 func (v *failureTrace) wasDeposedWhileAppending(leader, index int) bool {
 	received := v.receivedBy(leader)
 	for _, heartbeat := range filter(received, (*exchange).isHeartbeat) {
@@ -227,10 +227,11 @@ func (v *failureTrace) wasDeposedWhileAppending(leader, index int) bool {
 				x.begin <= heartbeat.begin
 		})
 		hasIndex := func(x *exchange) bool { return lastOf(&x.Message).Index >= index }
-		waits := func(x *exchange) bool {
-			return x.Term == heartbeat.Term && x.isAppended() && x.Prev.Index == index-1 && x.end > heartbeat.end
+		twin := Entry{Index: index, Term: heartbeat.Term}
+		matches := func(x *exchange) bool {
+			return x.isAppended() && x.end > heartbeat.end && (x.Prev == twin || slices.Contains(x.Entries, twin))
 		}
-		if len(asLeader) > 0 && !slices.ContainsFunc(asLeader, hasIndex) && slices.ContainsFunc(received, waits) {
+		if len(asLeader) > 0 && !slices.ContainsFunc(asLeader, hasIndex) && slices.ContainsFunc(received, matches) {
 			return true
 		}
 	}

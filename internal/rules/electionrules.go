@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -39,8 +40,8 @@ func checkRequestTerm(m *model, s sentMessage) *InvalidMessage {
 func checkReplyTerm(m *model, s sentMessage) *InvalidMessage {
 	arrived, known := m.arrivals[s.request]
 	// Programs and Rafts that save asynchronously queue their acknowledgements, so one may answer an earlier request
-	// than the last one that ends at its index.
-	mayBeQueued := s.event.Message.Decoded != nil || arrived.at < s.event.At
+	// than the last one that ends at its index, provided that the entry had arrived before.
+	mayBeQueued := s.event.Message.Decoded != nil || arrived.at < s.event.At && !arrived.hasNewEntry
 	isRequestUncertain := mayBeQueued && s.event.Message.Request == nil
 	var action string
 	switch {
@@ -104,6 +105,23 @@ func checkRestriction(m *model, s sentMessage) *InvalidMessage {
 		describeEntry(r.lastEntry.entry), r.lastEntry.event.At.Seconds())
 }
 
+// maxVoteRequestDelay is how long after a candidate's attempt to save its vote a delayed goroutine may send the first
+// request.
+const maxVoteRequestDelay = 5 * time.Second
+
+// mayHaveWithdrawn reports whether the sender may have given up its own election in a term, because it could not
+// persist its vote. Only the candidate counts that vote, so it is then free to vote for one other replica.
+func (m *model) mayHaveWithdrawn(s sentMessage, term int) bool {
+	if decoded := s.event.Message.Decoded; decoded != nil && decoded.HasDiskError {
+		return true
+	}
+
+	r := m.replicas[s.from]
+	l := m.leaders[term]
+	hasWon := l != nil && l.replica == s.from
+	return !hasWon && r.hasFailedSave(r.votes[term].event.At-maxVoteRequestDelay, s.event.At)
+}
+
 // checkOneVote checks One Vote: a replica votes for at most one candidate per term, where requesting votes counts as
 // voting for itself. That holds because votedFor is persistent and is reset only by a later term (§5.2).
 //
@@ -121,11 +139,11 @@ func checkOneVote(m *model, s sentMessage) *InvalidMessage {
 	if votedForWinner && given.event.At == s.event.At {
 		return nil
 	}
-	decoded := s.event.Message.Decoded
-	hasWon := l != nil && l.replica == s.from
-	hasDiskError := decoded != nil && decoded.HasDiskError || m.replicas[s.from].saveFailedAt > 0 && !hasWon
-	if hasDiskError && given.candidate == s.from {
-		return nil // A candidate that cannot persist its vote gives up the election.
+	if given.candidate == s.from && m.mayHaveWithdrawn(s, b.term) {
+		if given.instead == nil || given.instead.candidate == b.candidate {
+			return nil
+		}
+		given = *given.instead
 	}
 
 	does := fmt.Sprintf("votes for replica %d", b.candidate)

@@ -40,6 +40,9 @@ var detectors = []struct {
 	{raftiface.FactBacksOff, backsOff, []Property{RecoveryTime}},
 	{raftiface.FactInstallsOlderSnapshot, installsOlderSnapshot, []Property{SnapshotMonotonicity}},
 	{raftiface.FactTruncatesInsideSnapshot, truncatesInsideSnapshot, []Property{AcknowledgedEntries}},
+	{raftiface.FactSaveFailsAfterTruncation, saveFailsAfterTruncation, []Property{
+		NoPanic, AcknowledgedEntries, CatchUpLiveness, CommitLiveness, Progress,
+	}},
 	{raftiface.FactCountsEarlierReplies, countsEarlierReplies, []Property{ReadIndex}},
 	{raftiface.FactCountsNonVoters, countsNonVoters, []Property{ReadIndex}},
 	{raftiface.FactUnconfirmedRead, readsUnconfirmed, []Property{ReadIndex}},
@@ -107,6 +110,8 @@ type exchange struct {
 	reply      *raftiface.Message // nil if there is none, or if it cannot be read
 	// ownTerm is the highest term that the replica on this side had shown or sent when the exchange began.
 	ownTerm int
+	// savesAtBegin and savesAtReply are the save counts of that replica. The second is 0 without a reply.
+	savesAtBegin, savesAtReply int
 }
 
 // newFailureTrace replays a failed run up to its failure, and pairs each request with its reply twice: once as the
@@ -166,6 +171,7 @@ type openExchanges map[*trace.Message][]*exchange
 func (o *openExchanges) open(request trace.Event, ownTerm int) *exchange {
 	x := &exchange{
 		message: request.Message, from: request.From, to: request.To, begin: request.At, end: never, ownTerm: ownTerm,
+		savesAtBegin: request.Saves,
 	}
 	if x.message.Raft != nil {
 		x.Message = *x.message.Raft
@@ -183,6 +189,7 @@ func (o openExchanges) answer(reply trace.Event) {
 	request := reply.Message.Request
 	if copies := o[request]; len(copies) > 0 {
 		copies[0].end = reply.At
+		copies[0].savesAtReply = reply.Saves
 		copies[0].reply = reply.Message.Raft
 		o[request] = copies[1:]
 	}

@@ -101,7 +101,8 @@ func (m *model) recordDeliveredAck(s sentMessage) {
 // recordDeliveredRequest records the arrival of RequestVote, AppendEntries or InstallSnapshot.
 func (m *model) recordDeliveredRequest(e trace.Event, request *raftiface.Message) {
 	if _, isDuplicate := m.arrivals[request]; !isDuplicate {
-		m.arrivals[request] = arrival{at: e.At, saves: e.Saves}
+		hasNewEntry := len(request.Entries) > 0 && !m.mayHave(e.To, lastOf(request))
+		m.arrivals[request] = arrival{at: e.At, saves: e.Saves, hasNewEntry: hasNewEntry}
 	}
 
 	r := m.replicas[e.To]

@@ -336,14 +336,18 @@ func (o *obstacles) markRejections(follower int, r rejectionStreak) {
 		return
 	}
 
-	// Compaction explains only a rejection from before what the follower has applied.
-	if r.snapshots >= manyIgnored && max(r.snapshotIndex, r.prev.Index) < o.applied(follower) {
+	f := o.replicas[follower]
+	// At most one accepted membership change can be in the log without having been sent.
+	longestLog := f.longestLog + min(f.pendingChanges, 1)
+
+	// Compaction explains only the rejection of an applied entry that is not the last one in the log.
+	applied := o.applied(follower)
+	endsSnapshot := r.prev.Index == f.snapshotIndex() && r.prev.Index < longestLog
+	if r.snapshots >= manyIgnored && r.snapshotIndex < applied && (r.prev.Index < applied || endsSnapshot) {
 		o.mark(raftiface.FactResendsOlderSnapshot)
 	}
 
-	f := o.replicas[follower]
-	// At most one accepted membership change can be in the log without having been sent.
-	wasInLog := f.longestLog+min(f.pendingChanges, 1) >= r.prev.Index || f.snapshotIndex() > r.prev.Index
+	wasInLog := longestLog >= r.prev.Index || f.snapshotIndex() > r.prev.Index
 	if r.snapshots > 0 && r.hasEntries && r.prev.Index <= r.installed && wasInLog {
 		o.mark(raftiface.FactRejectsAfterSnapshot)
 	}

@@ -47,7 +47,7 @@ func checkRejection(m *model, s sentMessage) *InvalidMessage {
 	// A request that arrived before the acknowledgement may have been rejected before the follower had the entry.
 	arrived, known := m.arrivals[s.request]
 	arrivedAfterAck := known && arrived.at > ack.event.At
-	couldNotSave := r.saveFailedAt >= arrived.at
+	couldNotSave := r.hasFailedSave(arrived.at, s.event.At)
 	if !sameLeader || !arrivedAfterAck || couldNotSave || len(s.request.Entries) == 0 {
 		return nil
 	}

@@ -264,3 +264,112 @@ func TestLostTransferMustObstructTheElection(t *testing.T) {
 	assert.False(t, holds(lose, wait, refuse), "a replica whose timer never fires has another bug")
 	assert.False(t, holds(lose, refuse, wait, campaign), "no candidate reaches the target anymore")
 }
+
+func TestRevertedMembersMustExplainTheCommit(t *testing.T) {
+	// Replica 4 stores its own removal, may forget it, is elected by all others, and commits index 3.
+	holds := func(isReverted bool, termOfEntry int, followers ...int) bool {
+		s := elected()
+		smaller := raftiface.AllVoters(4)
+		s.add(trace.Asked, 0, -1, nil).Members = &smaller
+		for follower := 1; follower <= 4; follower++ {
+			s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+		}
+		if isReverted {
+			s.request(0, 4, installSnapshot(1, entry(1, 1)), yes(1))
+		}
+		removal := s.add(trace.Configured, 4, -1, nil)
+		removal.Index = 2
+		removal.Members = &smaller
+
+		s.elect(4, 2, entry(3, 1), 1, 2, 3)
+		for _, follower := range followers {
+			s.request(4, follower, appendEntries(2, entry(2, 1), 2, termOfEntry), yes(2))
+		}
+		s.add(trace.Sent, 4, 1, appendEntries(2, entry(3, termOfEntry), 3))
+
+		r := s.failing(CommitQuorum)
+		assert.NotNil(t, r.invalidMessage())
+		return hasFact(r, raftiface.FactSnapshotRevertsMembers)
+	}
+	assert.True(t, holds(true, 2, 1, 2))
+	assert.False(t, holds(false, 2, 1, 2), "no snapshot has reverted the configuration")
+	assert.False(t, holds(true, 2, 1), "the previous configuration has no quorum either")
+	assert.False(t, holds(true, 1, 1, 2), "the leader has counted an entry of an earlier term")
+}
+
+func TestLeaseMustHaveAnsweredTheFollower(t *testing.T) {
+	holds := func(steps ...func(*script)) bool {
+		s := elected()
+		s.at += time.Second
+		s.showState(0, 1, true)
+		s.elect(1, 2, entry(1, 1), 2, 3)
+		s.request(1, 2, bareHeartbeat(2), yes(2))
+		s.acceptCommand(1, entry(1, 2))
+		s.command(trace.Applied, 1, describeEntry(entry(1, 2)), entry(1, 2))
+
+		begin := s.at + 1
+		for _, step := range steps {
+			step(s)
+		}
+		s.add(trace.Read, 4, -1, nil).Since = begin
+		return hasFact(s.failing(ReadIndex), raftiface.FactUnconfirmedRead)
+	}
+	forward := func(s *script) { s.send(4, 0, raftiface.Message{}) }
+	answer := func(s *script) { s.send(0, 4, raftiface.Message{}) }
+	wait := func(s *script) { s.at += time.Minute }
+
+	assert.True(t, holds(forward, answer))
+	assert.False(t, holds(), "the follower has not asked its leader")
+	assert.False(t, holds(forward), "the follower has not waited for the answer")
+	assert.False(t, holds(wait, forward, answer), "the lease has long expired")
+}
+
+func TestEntryInSuccessorsTermMeetsLaterLeader(t *testing.T) {
+	// Replica 0 is deposed in term 2, and the leader of term 3 finds that their logs match at index 2.
+	holds := func(termOfEntry int, reply *trace.Message) bool {
+		s := elected()
+		s.acceptCommand(0, entry(2, 1))
+		s.elect(1, 2, entry(1, 1), 2, 3)
+		s.request(1, 0, bareHeartbeat(2), yes(2))
+		delay := Delay{Replica: 0, Until: s.at}
+
+		twin := entry(2, termOfEntry)
+		s.elect(1, 3, entry(1, 1), 2, 3)
+		s.request(1, 0, appendEntries(3, twin, 0, 3), reply)
+
+		r := s.failing(StateMachineSafety)
+		r.Delays = []Delay{delay}
+		return newFailureTrace(r).wasDeposedWhileAppending(0, twin.Index)
+	}
+	assert.True(t, holds(2, yes(3)))
+	assert.False(t, holds(3, yes(3)), "the replica cannot have created an entry of that term")
+	assert.False(t, holds(2, no(3)), "the replica has noticed the conflict")
+}
+
+func TestFailedSaveMustFollowATruncation(t *testing.T) {
+	// Replica 1 has entry 1. It rejects a request of term 2 after some successful saves, and maybe a failed one.
+	holds := func(prev Entry, saves int, fails bool, afterwards ...trace.Kind) bool {
+		s := elected()
+		request := appendEntries(2, prev, 0, 2)
+		s.requestUnsaved(2, 1, request, nil)
+		failedAt := s.at
+		if !fails {
+			failedAt--
+		}
+		s.saves[1] += saves
+		s.reply(2, 1, request, no(2))
+		for _, kind := range afterwards {
+			s.add(kind, 1, -1, nil).Index = 1
+		}
+
+		r := s.failing(CatchUpLiveness)
+		r.Rules.models[1].replicas[1].failedSaves = []time.Duration{failedAt}
+		return hasFact(r, raftiface.FactSaveFailsAfterTruncation)
+	}
+	assert.True(t, holds(Entry{}, 1, true))
+	assert.False(t, holds(Entry{}, 1, false), "the save failed before the request")
+	assert.False(t, holds(Entry{}, 0, true), "the truncation itself has failed")
+	assert.False(t, holds(entry(1, 1), 1, true), "there was nothing to truncate")
+	assert.False(t, holds(Entry{}, 1, true, trace.Applied), "the follower has caught up")
+	assert.False(t, holds(Entry{}, 1, true, trace.Halted, trace.Booted), "it has read its log again")
+}

@@ -124,7 +124,8 @@ func snapshotRevertsMembers(v *failureTrace) bool {
 	request := invalid.Event.Message.Raft
 	counts := func(x *exchange) bool {
 		if v.Failure.Property == CommitQuorum {
-			return x.carriesLog() && lastOf(&x.Message).Index >= v.Rules.models[leader].claimedCommit(request)
+			last := lastOf(&x.Message) // No configuration lets a leader count an entry of an earlier term.
+			return x.carriesLog() && last.Term == x.Term && last.Index >= v.Rules.models[leader].claimedCommit(request)
 		}
 		return x.Kind == raftiface.MessageRequestVote
 	}

@@ -3,6 +3,7 @@ package rules
 import (
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/fields"
@@ -55,8 +56,9 @@ type model struct {
 
 // An arrival is the time at which a request arrived, and how often its receiver had saved before.
 type arrival struct {
-	at    time.Duration
-	saves int
+	at          time.Duration
+	saves       int
+	hasNewEntry bool // the receiver cannot have had the request's last entry before
 }
 
 // A State is what GetState returns. The messages of a server show it, too.
@@ -67,12 +69,12 @@ type State struct {
 
 // A replica is the model of one replica. It outlives crashes, but not a wiped disk.
 type replica struct {
-	halted         bool          // the replica has crashed and not restarted yet
-	haltedAt       time.Duration // the time of its last crash, or 0
-	configIndex    int           // the index of the last configuration that the current instance has applied, or 0
-	compacted      int           // the index of its own last snapshot, or math.MaxInt if snapshots are invisible
-	mayBeSoleVoter bool          // it may have been the only voter, which commits without acknowledgements
-	saveFailedAt   time.Duration // when one of its saves last returned an error, or 0
+	halted         bool            // the replica has crashed and not restarted yet
+	haltedAt       time.Duration   // the time of its last crash, or 0
+	configIndex    int             // the index of the last configuration that the current instance has applied, or 0
+	compacted      int             // the index of its own last snapshot, or math.MaxInt if snapshots are invisible
+	mayBeSoleVoter bool            // it may have been the only voter, which commits without acknowledgements
+	failedSaves    []time.Duration // when its saves have returned errors, in order
 
 	claims
 	inbox
@@ -100,6 +102,11 @@ func (r *replica) snapshotIndex() int {
 		return r.installed.Index
 	}
 	return max(r.compacted, r.installed.Index)
+}
+
+// hasFailedSave reports whether one of the replica's saves returned an error at any time from begin to end, inclusive.
+func (r *replica) hasFailedSave(begin, end time.Duration) bool {
+	return slices.ContainsFunc(r.failedSaves, func(at time.Duration) bool { return begin <= at && at <= end })
 }
 
 // A leader is the leader of a term.

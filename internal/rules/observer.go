@@ -96,7 +96,8 @@ func (o *Observer) Add(e trace.Event) {
 func (o *Observer) NoteFailedSave(replica int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.checker.models[replica].replicas[replica].saveFailedAt = o.now()
+	r := o.checker.models[replica].replicas[replica]
+	r.failedSaves = append(r.failedSaves, o.now())
 }
 
 // Subscribe passes the events of each instant to f when that instant is over, in the order of the trace. The observer

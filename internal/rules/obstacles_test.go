@@ -215,6 +215,14 @@ func TestKindsOfObstacles(t *testing.T) {
 		l.checker.Check(trace.Event{Kind: trace.Configured, From: 2, Index: 1, Members: &two})
 	}
 	afterSnapshot := rejectionStreak{prev: Entry{Index: 3}, hasEntries: true, snapshots: 1, installed: 3}
+	rejectApplied := func(compacted, longestLog int) func(messageLog) {
+		return func(l messageLog) {
+			reject(l, rejectionStreak{prev: Entry{Index: 17}, snapshots: manyIgnored, snapshotIndex: 10})
+			l.checker.safety.replicas[1].position.Index = 17
+			l.replicas[1].compacted = compacted
+			l.replicas[1].longestLog = longestLog
+		}
+	}
 	type kinds = []raftiface.FactKind
 	for name, c := range map[string]struct {
 		arrange func(messageLog)
@@ -234,10 +242,11 @@ func TestKindsOfObstacles(t *testing.T) {
 			reject(l, rejectionStreak{prev: Entry{Index: 10}, snapshots: manyIgnored, snapshotIndex: 10})
 			l.checker.safety.replicas[1].position.Index = 17
 		}, kinds{raftiface.FactResendsOlderSnapshot}},
-		"older snapshots after a rejection of the next entry": {func(l messageLog) {
-			reject(l, rejectionStreak{prev: Entry{Index: 17}, snapshots: manyIgnored, snapshotIndex: 10})
-			l.checker.safety.replicas[1].position.Index = 17
-		}, nil},
+		"older snapshots after a rejection at the end of the log": {rejectApplied(17, 17), nil},
+		"older snapshots after a rejection inside the log":        {rejectApplied(12, 18), nil},
+		"older snapshots after a rejection between snapshot and log": {
+			rejectApplied(17, 18), kinds{raftiface.FactResendsOlderSnapshot},
+		},
 		"rejections of the first entry": {func(l messageLog) { reject(l, rejectionStreak{hasEntries: true}) }, nil},
 		"rejections of the first entry after a compaction": {func(l messageLog) {
 			reject(l, rejectionStreak{hasEntries: true})

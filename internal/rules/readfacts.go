@@ -146,7 +146,15 @@ func readsUnconfirmed(v *failureTrace) bool {
 	return v.reliedOnLease(read) || slices.ContainsFunc(v.received, func(x *exchange) bool {
 		mayBeForwarded := x.from == read.From && x.Kind == raftiface.MessageOther && x.begin >= read.Since
 		atLeader := trace.Event{From: x.to, Index: read.Index, Since: x.begin, At: x.begin}
-		return mayBeForwarded && v.reliedOnLease(atLeader)
+		return mayBeForwarded && v.mayBeAnswered(x) && v.reliedOnLease(atLeader)
+	})
+}
+
+// mayBeAnswered reports whether a message outside Figure 2 has travelled back since a request arrived.
+func (v *failureTrace) mayBeAnswered(request *exchange) bool {
+	return slices.ContainsFunc(v.past, func(e trace.Event) bool {
+		isBack := e.Kind == trace.Delivered && e.From == request.to && e.To == request.from && e.At > request.begin
+		return isBack && (e.Message.Raft == nil || e.Message.Raft.Kind == raftiface.MessageOther)
 	})
 }
 

@@ -36,6 +36,11 @@ func TestRules(t *testing.T) {
 			s.send(0, 1, request)
 			s.send(1, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
 		}},
+		{"a delayed acknowledgement of an entry that arrived in a later term", TermMonotonicity, func(s *script) {
+			s.send(1, 2, *requestVote(2, entry(1, 1)).Raft)
+			s.send(0, 1, *appendEntries(1, entry(1, 1), 1, 1).Raft)
+			s.send(1, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1, Yes: true, Match: 2})
+		}},
 		{"the same vote again", "", func(s *script) { s.request(0, 1, requestVote(1, Entry{}), yes(1)) }},
 		{"a vote for a second candidate", OneVote,
 			func(s *script) { s.request(2, 1, requestVote(1, Entry{}), yes(1)) }},

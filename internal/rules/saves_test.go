@@ -1,0 +1,73 @@
+package rules
+
+import (
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A failed save of replica 1 justifies only the messages that it can have caused.
+func TestRulesAfterFailedSave(t *testing.T) {
+	var failedAt time.Duration
+	fail := func(s *script) { failedAt = s.at }
+	wait := func(s *script) { s.at += time.Minute }
+	campaign := func(s *script) { s.request(1, 2, requestVote(2, entry(1, 1)), nil) }
+	win := func(s *script) {
+		s.elect(1, 2, entry(1, 1), 2, 4)
+		s.request(1, 2, bareHeartbeat(2), yes(2))
+	}
+	voteFor := func(candidate int) func(*script) {
+		return func(s *script) { s.elect(candidate, 2, entry(1, 1), 1) }
+	}
+	request := appendEntries(1, entry(1, 1), 1, 1)
+	receive := func(s *script) { s.request(0, 1, request, nil) }
+	reject := func(s *script) { s.reply(0, 1, request, no(1)) }
+
+	type steps = []func(*script)
+	for _, c := range []struct {
+		name  string
+		rule  Property
+		steps steps
+	}{
+		{"a candidate withdraws", "", steps{campaign, fail, voteFor(3), voteFor(3)}},
+		{"its requests are delayed", "", steps{fail, campaign, voteFor(3), campaign}},
+		{"no save has failed", OneVote, steps{campaign, voteFor(3)}},
+		{"a save failed long before the election", OneVote, steps{fail, wait, campaign, voteFor(3)}},
+		{"the candidate has won", OneVote, steps{win, fail, voteFor(3)}},
+		{"it withdraws and votes twice", OneVote, steps{campaign, fail, voteFor(3), voteFor(0)}},
+		{"a follower votes twice", OneVote, steps{voteFor(3), fail, voteFor(0)}},
+		{"a follower rejects what it cannot save", "", steps{receive, fail, reject}},
+		{"it rejects a later request", AcknowledgedEntries, steps{fail, receive, reject}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			failedAt = 0
+			s := elected()
+			for _, step := range c.steps {
+				step(s)
+			}
+
+			checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+			for _, e := range s.events {
+				checker.Check(e)
+				if e.At == failedAt {
+					checker.models[1].replicas[1].failedSaves = []time.Duration{failedAt}
+				}
+			}
+			requireRule(t, c.rule, checker)
+		})
+	}
+}
+
+func TestOnlyTheBootstrapEntryNeedsNoSave(t *testing.T) {
+	acknowledge := func(last Entry, terms ...int) *script {
+		s := &script{saves: map[int]int{}}
+		s.elect(0, 2, last, 1, 3)
+		s.requestUnsaved(0, 1, appendEntries(2, Entry{}, 0, terms...), yes(2))
+		return s
+	}
+	members := raftiface.AllVoters(5)
+	acknowledge(entry(1, 1), 1).requireInvalid(t, "", members)
+	acknowledge(entry(1, 1), 1, 2).requireInvalid(t, PersistBeforeReply, members)
+	acknowledge(Entry{}, 2).requireInvalid(t, PersistBeforeReply, members)
+}
