@@ -45,7 +45,8 @@ func Plan(seed uint64, features raftiface.Features) (rounds []Factors) {
 // other factors have values that go with everything.
 //
 // Those with a snapshot come last, so that about half of the seeds have none. A run ends at its first failure, and a
-// known bug in snapshots would otherwise end all of them.
+// known bug in snapshots would otherwise end all of them. For the same reason, the snapshots that end inside a
+// conflicting log have seeds of their own.
 func enumerate(features raftiface.Features) (all []Factors) {
 	f := Factors{Members: Stable, Backlog: Lost, End: Victim, Duty: Leading}
 	for _, f.Log = range logs {
@@ -58,8 +59,25 @@ func enumerate(features raftiface.Features) (all []Factors) {
 		}
 	}
 	shuffle(rand.New(rand.NewPCG(0, orderStream)), all)
-	slices.SortStableFunc(all, func(a, b Factors) int { return cmp.Compare(a.CatchUp, b.CatchUp) })
+	slices.SortStableFunc(all, func(a, b Factors) int { return cmp.Compare(a.group(), b.group()) })
 	return all
+}
+
+// These groups of combinations are kept in separate seeds.
+const (
+	withoutSnapshot = iota
+	snapshotAfterLog
+	snapshotInsideLog
+)
+
+func (f Factors) group() int {
+	switch {
+	case f.CatchUp != BySnapshot:
+		return withoutSnapshot
+	case f.Log == LongConflict || f.Log == TermBehind: // The deposed leader has a long uncommitted tail.
+		return snapshotInsideLog
+	}
+	return snapshotAfterLog
 }
 
 // weight returns how often enumerate lists a combination.
