@@ -99,6 +99,13 @@ func checkRestriction(m *model, s sentMessage) *InvalidMessage {
 	if !s.grantsVote() || !r.isAheadOf(s.request.Term, s.request.Last) {
 		return nil
 	}
+
+	// A candidate that crashes before it has saved its term may campaign in that term again, with a longer log. A
+	// datagram does not say which of these requests it answers.
+	isDatagram := s.event.Message.Request == nil
+	if isDatagram && !r.isAheadOf(s.Term, r.candidateLogs[ballot{term: s.Term, candidate: s.to}]) {
+		return nil
+	}
 	return s.invalid(r.lastEntry.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
 		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
 		s.from, s.to, s.request.Term, describeLog(s.request.Last),

@@ -16,6 +16,7 @@ type inbox struct {
 	leaderRequests map[int]*raftiface.Message    // the requests of that leader, by the index of their last entry
 	contacts       leaderContacts                // with that leader
 	voteRequests   map[ballot]*raftiface.Message // the first request for each vote
+	candidateLogs  map[ballot]Entry              // the most up-to-date log in any request for each vote
 	votesFor       map[int][]int                 // by term, the voters whose votes have arrived
 	installed      Entry                         // the last entry of the longest snapshot ever received
 
@@ -118,6 +119,9 @@ func (m *model) recordDeliveredRequest(e trace.Event, request *raftiface.Message
 		b := ballot{term: request.Term, candidate: e.From}
 		if r.voteRequests[b] == nil {
 			r.voteRequests[b] = request
+		}
+		if best, ok := r.candidateLogs[b]; !ok || isMoreUpToDate(request.Last, best) {
+			r.candidateLogs[b] = request.Last
 		}
 		return
 	}

@@ -88,6 +88,7 @@ func newReplica(replicas int) *replica {
 		inbox: inbox{
 			leaderRequests: map[int]*raftiface.Message{},
 			voteRequests:   map[ballot]*raftiface.Message{},
+			candidateLogs:  map[ballot]Entry{},
 			votesFor:       map[int][]int{},
 			savesAtReceipt: map[Entry]int{},
 		},

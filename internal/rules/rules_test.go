@@ -278,6 +278,13 @@ func TestRules(t *testing.T) {
 			s.request(2, 1, requestVote(2, entry(0, 0)), nil)
 			s.send(1, 2, raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 2, Yes: true})
 		}},
+		{"a datagram that grants the second request of a candidate that lost its term", "", func(s *script) {
+			s.request(2, 1, requestVote(2, entry(0, 0)), nil)
+			s.restart(2)
+			s.request(0, 2, appendEntries(1, Entry{}, 0, 1), yes(1))
+			s.request(2, 1, requestVote(2, entry(1, 1)), nil)
+			s.send(1, 2, raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 2, Yes: true})
+		}},
 		{"committed before the run", "", func(s *script) {
 			first := appendEntries(1, Entry{}, 5)
 			s.events = append([]trace.Event{{Kind: trace.Sent, From: 0, To: 1, Message: first}}, s.events...)
