@@ -55,7 +55,35 @@ func bothMajorities(c *cluster.Cluster) {
 		c.Change(voters(leader, 3, 4))
 		c.CommitOnMembers()
 	}
+
+	for range 3 {
+		splitAfterJoint(c)
+	}
 	c.Require(reached, "no leader accepted a change while it reached only one side")
+}
+
+// splitAfterJoint lets the old voters acknowledge a joint configuration, but never tells them that it is committed.
+// Which side may go on depends on the Raft: the new voters if a configuration takes effect when it is appended, and the
+// old ones if it does so when it is applied. If both commit, their logs conflict once the old voters are members again.
+func splitAfterJoint(c *cluster.Cluster) {
+	leader, followers := deafLeader(c)
+	c.AskChange(leader, voters(leader, 3, 4))
+	c.Sleep(50 * time.Millisecond)
+	for _, i := range followers {
+		c.CutLink(leader, i)
+	}
+	for _, i := range followers {
+		c.ReleaseLink(i, leader)
+	}
+	c.Sleep(c.Heartbeat())
+
+	c.Partition([]int{leader, 3, 4}, followers)
+	c.Start(leader)
+	c.Sleep(c.ElectionTimeout() / 4)
+
+	c.Heal()
+	c.Change(voters(0, 1, 2, 3, 4))
+	c.CommitOnMembers()
 }
 
 // checkNotDone checks that a change from voters 0, 1 and 2 has not finished, because only

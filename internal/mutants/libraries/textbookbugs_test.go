@@ -84,6 +84,10 @@ var etcdTextbook = []textbookBug{
 		"if alreadyPending", "OLD && !BUG",
 	},
 	{
+		"new voters commit alone in a joint configuration", "membership/BothMajorities", "quorum/joint.go",
+		"idx0 < idx1", "SWAP(OLD, true)",
+	},
+	{
 		"read without a quorum", "reads/OldSide", "raft.go",
 		"switch r.readOnly.option", "switch SWAP(r.readOnly.option, ReadOnlyLeaseBased)",
 	},
