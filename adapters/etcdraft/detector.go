@@ -1,11 +1,5 @@
 package etcdraft
 
-import (
-	"fmt"
-
-	"go.etcd.io/raft/v3"
-)
-
 // suspectTicks is how long a peer must be silent to count as failed. It is a little less than an election timeout.
 const suspectTicks = electionTicks - heartbeatTicks/2
 
@@ -19,19 +13,11 @@ func (r *Raft) detectFailures() {
 			continue
 		}
 
+		r.handleReady() // The monitor needs the result of each call on its own.
 		r.node.ReportUnreachable(id)
-		// The library documents that ForgetLeader is incompatible with leases.
-		if r.node.BasicStatus().Lead == id && r.config.ReadOnlyOption != raft.ReadOnlyLeaseBased {
-			r.forgetLeader()
+		if r.node.BasicStatus().Lead == id {
+			r.handleReady()
+			must(r.node.ForgetLeader()) // With leases, the library ignores this.
 		}
-	}
-}
-
-// forgetLeader lets a follower grant votes before its election timeout. Raft is correct without that, so no suite
-// would notice if the call had no effect, and the adapter checks the result itself.
-func (r *Raft) forgetLeader() {
-	must(r.node.ForgetLeader())
-	if lead := r.node.BasicStatus().Lead; lead != raft.None {
-		panic(fmt.Sprintf("etcdraft: the leader is still replica %d after ForgetLeader", replicaOf(lead)))
 	}
 }

@@ -21,6 +21,14 @@
 //   - Membership changes use ConfChangeV2, always a joint configuration, or the older ConfChange.
 //   - A failure detector may call ReportUnreachable and ForgetLeader (detector.go).
 //
+// # The library's own guarantees
+//
+// The suites check only what holds for every Raft. The library guarantees more: it keeps its
+// configured limits and timers, probes a follower with one message at a time, and sets MustSync
+// only if needed. A wrapper around RawNode (internal/monitor) compares each Ready with these
+// guarantees, and fails the run with a panic that names the broken one. An adapter for another
+// library works without such a monitor.
+//
 // # How the adapter implements raftiface
 //
 //   - Index of Start (raft.go). The library does not return the index of a proposal.

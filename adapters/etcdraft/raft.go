@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/raftcheck/raftcheck/adapters/etcdraft/internal/monitor"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -23,7 +24,7 @@ type Raft struct {
 	options options
 
 	mu     sync.Mutex // guards the fields below; never held while waiting
-	node   *raft.RawNode
+	node   *monitor.Node
 	disk   *disk
 	reads  reads
 	broken error // panic of the library
@@ -54,7 +55,7 @@ func newRaft(env raftiface.Env, v variant) (*Raft, error) {
 		return nil, err
 	}
 	config := configure(env, v, disk.log)
-	node, err := raft.NewRawNode(config)
+	node, err := monitor.NewNode(*config)
 	if err != nil {
 		return nil, err
 	}

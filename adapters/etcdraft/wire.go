@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/raftcheck/raftcheck/adapters/etcdraft/internal/monitor"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -113,7 +114,7 @@ func (r *Raft) startFrom(s *raftpb.Snapshot) {
 	r.disk.save(installs)
 	r.apply(installs)
 	r.batches = nil
-	node, err := raft.NewRawNode(r.config)
+	node, err := monitor.NewNode(*r.config)
 	must(err)
 	r.node = node
 }

@@ -17,6 +17,7 @@ var (
 	sampleFlag    = flag.Uint64("sample", 1, "the seed that chooses the mutants")
 	onlyFlag      = flag.String("only", "", "test only the mutants of the sample with these numbers, such as '7 12'")
 	scenariosFlag = flag.String("scenarios", "", "run only the scenarios that match this regular expression")
+	formFlag      = flag.String("form", "", "the adapter's function to test, instead of the one with pre-votes")
 	groupFlag     = flag.Int("group", 10, "how many surviving mutants may share a run")
 	ownTestsFlag  = flag.Bool("own-tests", false, "also run the library's own tests on each mutant")
 )

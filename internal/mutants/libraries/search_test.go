@@ -56,8 +56,9 @@ const soloTime = 2 * time.Second
 // Survivors would take nearly all of its time, so they share the expensive trials in groups. One member can hide the
 // failure of another, but a kill is always confirmed alone. Groups can therefore only lower the score.
 type search struct {
-	t   *testing.T
-	bed *testbed
+	t    *testing.T
+	bed  *testbed
+	form string // one of bed.forms
 
 	trials   []trials.Trial                  // those that the original passes, the cheapest scenario first
 	original map[trials.Trial]trials.Outcome // their outcomes without mutants
@@ -73,9 +74,10 @@ type attempt struct {
 // runSuites returns the verdict of a default run on each mutant, by its ID.
 func runSuites(t *testing.T, b *testbed, mutants []*mutant) map[int]verdict {
 	s := &search{
-		t: t, bed: b,
+		t: t, bed: b, form: cmp.Or(*formFlag, b.forms[0]),
 		original: map[trials.Trial]trials.Outcome{}, tried: map[attempt]bool{}, verdicts: map[int]verdict{},
 	}
+	require.Contains(t, b.forms, s.form)
 	s.runOriginal()
 	for _, m := range mutants {
 		s.runCheapest(m)
@@ -110,7 +112,7 @@ func (s *search) runOriginal() {
 
 	excused := 0
 	cost := map[string]time.Duration{}
-	for trial, outcome := range s.bed.run(s.t, trials.Job{Form: s.bed.forms[0], Trials: all}) {
+	for trial, outcome := range s.bed.run(s.t, trials.Job{Form: s.form, Trials: all}) {
 		switch {
 		case outcome.Run.Failed():
 			s.t.Errorf("the unchanged library fails %s", describe(outcome.Run))
@@ -145,13 +147,14 @@ func (s *search) runCheapest(m *mutant) {
 
 // runAlone runs trials with one mutant until one of them decides something.
 func (s *search) runAlone(m *mutant, list ...trials.Trial) {
-	for trial, outcome := range s.bed.run(s.t, s.job(m, s.pending(list, m)...), m.id) {
+	job := s.job(m, s.pending(list, m)...)
+	for trial, outcome := range s.bed.run(s.t, job, m.id) {
 		status := statusOf(outcome.Run)
 		s.tried[attempt{m.id, trial}] = status != onlySlow // The warning may have ended the run early.
 		if status == survived {
 			continue
 		}
-		if status == inconclusive || s.bed.isCausedBy(s.t, s.job(m, trial), m.id) {
+		if status == inconclusive || s.bed.isCausedBy(s.t, job, trial, m.id) {
 			s.decide(m, status, describe(outcome.Run))
 			return
 		}
@@ -219,7 +222,7 @@ func (s *search) triggers(trial trials.Trial, m *mutant) bool {
 func (s *search) isSlow(m *mutant) bool { return s.verdicts[m.id].status == onlySlow }
 
 func (s *search) job(m *mutant, list ...trials.Trial) trials.Job {
-	return trials.Job{Form: s.bed.forms[0], Trials: list, MayBeSlow: s.isSlow(m)}
+	return trials.Job{Form: s.form, Trials: list, MayBeSlow: s.isSlow(m)}
 }
 
 func (s *search) decide(m *mutant, status status, reason string) {

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -29,7 +30,7 @@ import (
 type target struct {
 	adapter string // the directory below adapters
 	module  string
-	// forms are the adapter's functions that return an implementation. Random mutants use the first.
+	// forms are the adapter's functions that return an implementation. Random mutants use the first by default.
 	forms []string
 	// files implement the protocol. Transports and stores are left out, because the adapter replaces them.
 	files []string
@@ -201,13 +202,23 @@ func (b *testbed) runProcess(t *testing.T, job trials.Job, ids []int) (outcomes 
 	return append(outcomes, trials.Outcome{Run: crashed})
 }
 
-// isCausedBy reports whether a job with one trial fails in a new process with a mutant, and passes without it.
-func (b *testbed) isCausedBy(t *testing.T, job trials.Job, id int) bool {
-	original := b.runProcess(t, job, nil)[0].Run
-	if original.Failure != nil && !original.HasWarning() {
-		return false
+// isCausedBy reports whether a trial of a job fails again with a mutant, and passes without it. The course of a run
+// can depend on earlier runs in its process, so if the trial alone does not show that, it follows its predecessors.
+func (b *testbed) isCausedBy(t *testing.T, job trials.Job, trial trials.Trial, id int) bool {
+	last := slices.Index(job.Trials, trial)
+	reproducesFrom := func(first int) bool {
+		part := job
+		part.Trials = job.Trials[first : last+1]
+		i := last - first
+		mutated := b.runProcess(t, part, []int{id})
+		if len(mutated) <= i || !mutated[i].Run.Failed() {
+			return false
+		}
+
+		original := b.runProcess(t, part, nil)
+		return len(original) > i && (original[i].Run.Failure == nil || original[i].Run.HasWarning())
 	}
-	return b.runProcess(t, job, []int{id})[0].Run.Failed()
+	return reproducesFrom(last) || last > 0 && reproducesFrom(0)
 }
 
 func (b *testbed) addCPUTime(state *os.ProcessState) {

@@ -30,11 +30,13 @@ const maxMisses = 1
 
 func TestTextbookBugs(t *testing.T) {
 	testenv.Long(t, "it builds both libraries, and runs each bug in each form")
+	turnOffMonitor(t)
 	t.Run(etcd.adapter, func(t *testing.T) { testTextbookBugs(t, etcd, etcdTextbook) })
 	t.Run(hashicorp.adapter, func(t *testing.T) { testTextbookBugs(t, hashicorp, hashicorpTextbook) })
 }
 
-func testTextbookBugs(t *testing.T, target target, bugs []textbookBug) {
+// buildWith builds a library with bugs, whose IDs are their positions in the list.
+func buildWith(t *testing.T, target target, bugs []textbookBug) *testbed {
 	b := newTestbed(t, target)
 	for id, bug := range bugs {
 		source := b.read(t, bug.file)
@@ -44,7 +46,11 @@ func testTextbookBugs(t *testing.T, target target, bugs []textbookBug) {
 		b.write(t, bug.file, strings.ReplaceAll(source, bug.old, placeholders.Replace(bug.new)))
 	}
 	b.build(t)
+	return b
+}
 
+func testTextbookBugs(t *testing.T, target target, bugs []textbookBug) {
+	b := buildWith(t, target, bugs)
 	for id, bug := range bugs {
 		for _, form := range b.forms {
 			t.Run(bug.name+"/"+form, func(t *testing.T) {
@@ -59,19 +65,24 @@ func testTextbookBugs(t *testing.T, target target, bugs []textbookBug) {
 
 // catches reports whether the scenario of a bug catches it with its default number of seeds.
 func (b *testbed) catches(t *testing.T, form string, bug textbookBug, id int, first uint64) bool {
-	all, err := trials.Default(first)
-	require.NoError(t, err)
-	pattern := regexp.MustCompile("^" + bug.scenario + "$")
-	selected := filter(all, func(trial trials.Trial) bool { return pattern.MatchString(trial.Name()) })
-	require.NotEmpty(t, selected, "there is no scenario %s", bug.scenario)
-
-	for trial, outcome := range b.run(t, trials.Job{Form: form, Trials: selected}, id) {
+	job := trials.Job{Form: form, Trials: bug.trials(t, first)}
+	for trial, outcome := range b.run(t, job, id) {
 		run := outcome.Run
-		if statusOf(run) == killed && b.isCausedBy(t, trials.Job{Form: form, Trials: []trials.Trial{trial}}, id) {
+		if statusOf(run) == killed && b.isCausedBy(t, job, trial, id) {
 			t.Log(describe(run))
 			return true
 		}
 		t.Logf("%v; triggered: %t %s", run, slices.Contains(outcome.Triggered, id), run.Excuse)
 	}
 	return false
+}
+
+// trials returns the runs of the bug's scenarios in a default run that starts at a given seed.
+func (bug textbookBug) trials(t *testing.T, first uint64) []trials.Trial {
+	all, err := trials.Default(first)
+	require.NoError(t, err)
+	pattern := regexp.MustCompile("^" + bug.scenario + "$")
+	selected := filter(all, func(trial trials.Trial) bool { return pattern.MatchString(trial.Name()) })
+	require.NotEmpty(t, selected, "there is no scenario %s", bug.scenario)
+	return selected
 }

@@ -1,0 +1,169 @@
+// Package monitor checks what etcd's Raft guarantees beyond the Raft protocol: its limits, its timers, its flow control
+// and the contents of a Ready. The suites cannot check these, because other correct Rafts behave differently.
+//
+// The monitor only observes. It panics at a violation, as the library does for its own invariants. The guarantees come
+// from the comments of the library, mostly those on Config, Ready and tracker.Progress.
+package monitor
+
+import (
+	"fmt"
+	"os"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// offVar is the environment variable that turns the checks off, in order to test what the suites find on their own.
+const offVar = "RAFTCHECK_NO_ETCD_MONITOR"
+
+// A Node is a RawNode whose outputs are checked. To let it tell which input caused an output, handle Readys until
+// HasReady is false before and after each call. Only Advance, ApplyConfChange and local messages may be batched.
+type Node struct {
+	*raft.RawNode
+	config raft.Config // as the user gave it, without the library's defaults
+	isOff  bool
+
+	next      transition // has the input since the last Ready, and the state before that input
+	log       log
+	storage   storageWork
+	timers    timers
+	votes     map[uint64]bool      // by peer, whether its first answer in the current campaign was a grant
+	followers map[uint64]*follower // empty unless the node leads
+	quota     quota
+	reads     map[string]int // by context, the requests that have no answer yet
+}
+
+// NewNode is like [raft.NewRawNode].
+func NewNode(config raft.Config) (*Node, error) {
+	raw, err := raft.NewRawNode(new(config))
+	if err != nil {
+		return nil, err
+	}
+	log, err := readLog(config.Storage)
+	if err != nil {
+		return nil, err
+	}
+
+	n := &Node{
+		RawNode:   raw,
+		config:    config,
+		isOff:     os.Getenv(offVar) != "",
+		log:       log,
+		votes:     map[uint64]bool{},
+		followers: map[uint64]*follower{},
+		reads:     map[string]int{},
+	}
+	n.next.before = n.state()
+	return n, nil
+}
+
+// Tick calls [raft.RawNode.Tick].
+func (n *Node) Tick() {
+	n.next.isTick = true
+	n.RawNode.Tick()
+}
+
+// Step calls [raft.RawNode.Step].
+func (n *Node) Step(m *raftpb.Message) error {
+	switch {
+	case m.GetType() == raftpb.MsgStorageAppendResp:
+		n.storage.appends--
+	case m.GetType() == raftpb.MsgStorageApplyResp:
+		n.storage.applyingBytes -= encodedSize(m.GetEntries())
+	case m.GetFrom() != n.config.ID || !raft.IsResponseMsg(m.GetType()): // A forwarded request can return.
+		n.next.input = m
+	}
+	return n.RawNode.Step(m)
+}
+
+// Propose calls [raft.RawNode.Propose].
+func (n *Node) Propose(data []byte) error {
+	n.next.input = &raftpb.Message{Type: raftpb.MsgProp.Enum(), Entries: []*raftpb.Entry{{Data: data}}}
+	return n.RawNode.Propose(data)
+}
+
+// ReadIndex calls [raft.RawNode.ReadIndex].
+func (n *Node) ReadIndex(context []byte) {
+	n.next.input = &raftpb.Message{Type: raftpb.MsgReadIndex.Enum(), Entries: []*raftpb.Entry{{Data: context}}}
+	n.RawNode.ReadIndex(context)
+}
+
+// TransferLeader calls [raft.RawNode.TransferLeader].
+func (n *Node) TransferLeader(id uint64) {
+	n.next.input = &raftpb.Message{Type: raftpb.MsgTransferLeader.Enum(), From: &id}
+	n.RawNode.TransferLeader(id)
+}
+
+// ForgetLeader calls [raft.RawNode.ForgetLeader].
+func (n *Node) ForgetLeader() error {
+	n.next.input = &raftpb.Message{Type: raftpb.MsgForgetLeader.Enum()}
+	return n.RawNode.ForgetLeader()
+}
+
+// ReportUnreachable calls [raft.RawNode.ReportUnreachable].
+func (n *Node) ReportUnreachable(id uint64) {
+	n.next.input = &raftpb.Message{Type: raftpb.MsgUnreachable.Enum(), From: &id}
+	n.RawNode.ReportUnreachable(id)
+}
+
+// ReportSnapshot calls [raft.RawNode.ReportSnapshot].
+func (n *Node) ReportSnapshot(id uint64, status raft.SnapshotStatus) {
+	failed := status == raft.SnapshotFailure
+	n.next.input = &raftpb.Message{Type: raftpb.MsgSnapStatus.Enum(), From: &id, Reject: &failed}
+	n.RawNode.ReportSnapshot(id, status)
+}
+
+// ApplyConfChange calls [raft.RawNode.ApplyConfChange].
+func (n *Node) ApplyConfChange(change raftpb.ConfChangeI) *raftpb.ConfState {
+	n.next.changes++
+	return n.RawNode.ApplyConfChange(change)
+}
+
+// HasReady calls [raft.RawNode.HasReady]. If there is no Ready, it checks that none is due.
+func (n *Node) HasReady() bool {
+	if n.RawNode.HasReady() {
+		return true
+	}
+	n.check(raft.Ready{}, false)
+	return false
+}
+
+// Ready calls [raft.RawNode.Ready], and checks the result.
+func (n *Node) Ready() raft.Ready {
+	ready := n.RawNode.Ready()
+	n.check(ready, true)
+	return ready
+}
+
+// check completes the current transition, checks it, and begins the next one.
+func (n *Node) check(ready raft.Ready, hasReady bool) {
+	if n.isOff {
+		return
+	}
+
+	n.recordWrites(ready)
+	t := &n.next
+	t.after = n.state()
+	t.sent = n.outgoing(ready)
+
+	n.checkStates(t, ready)
+	n.checkStorageWork(t, ready, hasReady)
+	n.checkRole(t)
+	n.checkVoter(t)
+	n.checkDefeat(t)
+	n.checkCampaign(t)
+	n.checkLeaderTimers(t)
+	n.checkTransfer(t)
+	n.checkFollowing(t)
+	n.checkReplication(t)
+	n.checkProposal(t)
+	n.checkReads(t, ready)
+	n.next = transition{before: t.after}
+}
+
+// require panics unless a guarantee holds in the current transition.
+func (n *Node) require(holds bool, guarantee string) {
+	if !holds {
+		panic(fmt.Sprintf("the library breaks its guarantee that %s\n%v", guarantee, &n.next))
+	}
+}

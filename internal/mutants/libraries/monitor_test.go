@@ -1,0 +1,108 @@
+package libraries
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/mutants/libraries/trials"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+)
+
+// brokenGuarantees are bugs of etcd-io/raft for its adapter's monitor. Each name is a pattern for the expected message.
+var brokenGuarantees = []textbookBug{
+	{
+		"MustSync is set exactly", "agreement/.*", "rawnode.go",
+		"entsnum != 0", "SWAP(OLD, true)",
+	},
+	{
+		"a Ready has a SoftState", "election/.*", "rawnode.go",
+		"rd.SoftState = &escapingSoftSt", "if !BUG { OLD }",
+	},
+	{
+		"MsgStorageAppend has the HardState", "agreement/.*", "rawnode.go",
+		"m.Commit = new(rd.GetCommit())", "if !BUG { OLD }",
+	},
+	{
+		"MaxCommittedSizePerReady limits", "agreement/.*", "log.go",
+		"l.applyingEntsSize += size", "if !BUG { OLD }",
+	},
+	{
+		"MaxSizePerMsg limits", "agreement/.*", "raft.go",
+		"pr.Next, r.maxMsgSize", "pr.Next, SWAP(r.maxMsgSize, noLimit)",
+	},
+	{
+		"MaxInflightBytes limit|a full window", "agreement/.*", "tracker/inflights.go",
+		"in.bytes >= in.maxBytes", "SWAP(OLD, false)",
+	},
+	{
+		"MaxUncommittedEntriesSize limits", "agreement/.*", "raft.go",
+		"r.uncommittedSize += s", "if !BUG { OLD }",
+	},
+	{
+		"a probe waits", "agreement/.*", "tracker/progress.go",
+		"pr.MsgAppFlowPaused = true", "if !BUG { OLD }",
+	},
+	{
+		"probes the last entry", "agreement/.*", "raft.go",
+		"m.GetLogTerm() > 0", "SWAP(OLD, false)",
+	},
+	{
+		"has missed a commit", "agreement/.*", "raft.go",
+		"pr.CanBumpCommit(r.raftLog.committed)", "SWAP(OLD, false)",
+	},
+	{
+		"after ReportSnapshot", "snapshot/.*", "raft.go",
+		"pr.PendingSnapshot = 0", "if !BUG { OLD }",
+	},
+	{
+		"a follower commits", "agreement/.*", "log.go",
+		"l.commitTo(min(committed, lastnewi))", "if !BUG { OLD }",
+	},
+	{
+		"ignores candidates", "election/.*", "raft.go",
+		"!force && inLease", "SWAP(OLD, false)",
+	},
+	{
+		"waits for ElectionTick", "election/.*", "raft.go",
+		"r.electionTimeout + globalRand", "SWAP(r.electionTimeout, 15) + globalRand",
+	},
+	{
+		"heartbeats are HeartbeatTick apart", "election/.*", "raft.go",
+		"r.heartbeatElapsed >= r.heartbeatTimeout", "SWAP(OLD, true)",
+	},
+	{
+		"too many voters reject", "election/.*", "quorum/majority.go",
+		"votedCnt+missing >= q", "SWAP(OLD, true)",
+	},
+	{
+		"ForgetLeader leaves", "election/.*", "raft.go",
+		"r.readOnly.option == ReadOnlyLeaseBased", "SWAP(OLD, true)",
+	},
+	{
+		"MsgTimeoutNow waits", "transfer/.*", "raft.go",
+		"pr.Match == r.raftLog.lastIndex()", "SWAP(OLD, true)",
+	},
+	{
+		"at most once", "reads/.*", "raft.go",
+		"r.pendingReadIndexMessages = nil", "if !BUG { OLD }",
+	},
+}
+
+func TestEtcdMonitor(t *testing.T) {
+	testenv.Long(t, "it builds the library")
+	b := buildWith(t, etcd, brokenGuarantees)
+	for id, bug := range brokenGuarantees {
+		t.Run(bug.name, func(t *testing.T) {
+			job := trials.Job{Form: b.forms[0], Trials: bug.trials(t, firstSeeds[0]), MayBeSlow: true}
+			for _, outcome := range b.run(t, job, id) {
+				if outcome.Run.Failed() {
+					require.Regexp(t, "guarantee that .*("+bug.name+")", strings.Join(outcome.Run.Failure.What, "\n"))
+					return
+				}
+			}
+			t.Errorf("%s misses the bug", bug.scenario)
+		})
+	}
+}
