@@ -177,7 +177,8 @@ func checkLeaderPersisted(m *model, s sentMessage) *InvalidMessage {
 		return nil
 	}
 
-	configurations := m.members.possibleFrom(r.configIndex)
+	// The leader may have committed the entry just before it applied its latest configuration.
+	configurations := m.members.possibleFrom(r.configIndex - 1)
 	isFollowerWithEntry := func(voter int) bool { return voter != s.from && acks[voter] >= entry.Index }
 	if isQuorumOfAny(configurations, isFollowerWithEntry) {
 		return nil
