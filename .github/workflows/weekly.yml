@@ -21,8 +21,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, versions, packages, programs, lab, mutants, rates, mutation, variants, manual, kubernetes, adapters,
-          databases, etcd, etcd-messages, etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, ovsdb,
+        part: [lint, versions, packages, programs, lab, mutants, rates, mutation, variants, manual, kubernetes,
+          adapters, databases, etcd, etcd-messages, etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, ovsdb,
           zookeeper, ra, dqlite, race, race-internal, seeds, soak]
     steps:
       - uses: actions/checkout@v7

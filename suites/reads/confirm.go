@@ -192,7 +192,6 @@ func quorumGone(c *cluster.Cluster) {
 	w.stop()
 }
 
-
 // learnersConfirm lets a leader reach only learners. The other voters elect a new leader,
 // which accepts writes, while clients read from the old one.
 func learnersConfirm(c *cluster.Cluster) {
