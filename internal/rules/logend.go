@@ -51,7 +51,12 @@ func (m *model) trackLogEnd(e trace.Event) {
 	case e.Kind == trace.Sent && e.Message.Request == nil && e.Message.Raft != nil:
 		m.replicas[e.From].end.recordRequest(e.Message.Raft)
 	case e.Kind == trace.Sent && e.Message.Request != nil && isAboutLog(e.Message.Request.Raft):
-		m.replicas[e.From].end.recordReply(&exchange{Message: *e.Message.Request.Raft, reply: e.Message.Raft})
+		r := m.replicas[e.From]
+		request := e.Message.Request.Raft
+		if r.hasFailedSave(m.arrivals[request].at, e.At) {
+			r.end.recordFailedSave(request.Term)
+		}
+		r.end.recordReply(&exchange{Message: *request, reply: e.Message.Raft})
 	}
 }
 
@@ -64,6 +69,13 @@ func (l *logEnd) recordCrash() {
 	l.newest = newerOf(l.newest, l.offered)
 	l.markUncertain(l.written.Term)
 	*l = logEnd{newest: l.newest, uncertainTerm: l.uncertainTerm, hasRejectedLastEntry: l.hasRejectedLastEntry}
+}
+
+// recordFailedSave records that the replica could not store all of a request. That justifies a rejection, and leaves
+// its last entry unknown.
+func (l *logEnd) recordFailedSave(term int) {
+	l.confirmed = Entry{}
+	l.markUncertain(term)
 }
 
 // markUncertain records that the log may have changed in a term, or in the latest one that messages have shown.

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -55,6 +57,7 @@ func TestRulesAfterFailedSave(t *testing.T) {
 				}
 			}
 			requireRule(t, c.rule, checker)
+			require.Equal(t, c.rule == AcknowledgedEntries, checker.models[1].hasUnjustifiedRejection())
 		})
 	}
 }
