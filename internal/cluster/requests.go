@@ -26,9 +26,14 @@ func (c *Cluster) Read() {
 	latest := c.Roles().Leader
 	for _, i := range c.Others() {
 		if i == latest || c.LastShown(i).Leader || c.Rand.IntN(c.Size()) == 0 {
-			c.pool.OnSpare(clients.MaxSpares, func(cl *clients.Client) { cl.GetFrom(i, "k0") })
+			c.ReadAt(i)
 		}
 	}
+}
+
+// ReadAt starts a read at a replica, and does not wait for the result.
+func (c *Cluster) ReadAt(replica int) {
+	c.pool.OnSpare(clients.MaxSpares, func(cl *clients.Client) { cl.GetFrom(replica, "k0") })
 }
 
 // WriteLarge submits n commands, each with at least the given number of bytes, to the most recently elected leader, if

@@ -190,8 +190,10 @@ func (f Factors) contradiction() error {
 	case !f.Log.deposesLeader() && (f.Members == Abandoned || f.Step == Rejection):
 		return fmt.Errorf(`"abandoned" and "rejection" need a new leader, but the log is %q; want %q, %q or %q`,
 			f.Log, TermBehind, ShortConflict, LongConflict)
-	case f.Fault == SaveError && f.Step != BeforeSave:
-		return fmt.Errorf("a %s has the step %q; want %q", SaveError, f.Step, BeforeSave)
+	case f.Fault == SaveError && f.Step != BeforeSave && f.Step != Candidacy:
+		return fmt.Errorf("a %s has the step %q; want %q or %q", SaveError, f.Step, BeforeSave, Candidacy)
+	case f.Fault == SaveError && f.Step == Candidacy && f.End != Victim:
+		return fmt.Errorf("a %s of a candidate has the end %q; want %q", SaveError, f.End, Victim)
 	case f.Step.isSave() && (f.Fault != Crash && f.Fault != SaveError || f.End == Peer):
 		return fmt.Errorf(`the step %q has a %s of %q; want a crash or save-error of "victim" or "both"`,
 			f.Step, f.Fault, f.End)

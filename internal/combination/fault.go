@@ -8,6 +8,10 @@ import (
 
 // injectAtStep lets the victim return, provokes the step, and injects the fault there.
 func (r *round) injectAtStep() {
+	// The heartbeats before such a read would use up the rejection.
+	if r.c.HasFollowerReads() && r.want.Log.conflicts() && r.want.Step != Rejection && r.oneIn(4) {
+		r.readBeforeCatchUp()
+	}
 	if r.want.Step == Vote {
 		r.candidate = r.chooseRival()
 	}
@@ -24,12 +28,28 @@ func (r *round) injectAtStep() {
 		}
 	case Candidacy, Victory:
 		r.bringUpToDate()
-		r.nominateVictim()
-		r.injectOnce()
+		if r.want.Fault == SaveError {
+			r.failCandidacy()
+		} else {
+			r.nominateVictim()
+			r.injectOnce()
+		}
 	case Vote:
 		r.injectOnce()
 	default:
 		r.injectDuringCatchUp()
+	}
+}
+
+// readBeforeCatchUp reads from the victim when it knows the new leader, but has not received its entries yet.
+func (r *round) readBeforeCatchUp() {
+	const heartbeats = 3
+	r.reconnect(r.victim)
+	r.holdEntriesToVictim()
+	for range heartbeats {
+		r.c.Step()
+		r.c.ReadAt(r.victim)
+		r.c.Sleep(r.c.Heartbeat())
 	}
 }
 
@@ -266,22 +286,52 @@ func (r *round) crashAtSave(saves int) bool {
 }
 
 // failSaves lets one of the victim's next saves fail while it catches up, and one of its peer's if both ends are hit.
+// In half of the rounds the victim then crashes, because its next save would hide that it has ignored the error.
 func (r *round) failSaves() {
 	targets := r.targets()
 	before := map[int]int{}
 	for _, i := range targets {
 		before[i] = r.c.FailedSaves(i)
-		r.c.FailSave(i, r.few())
+		nth := r.few()
+		r.c.FailSave(i, nth)
+		if i == r.victim && r.c.IsUp(i) && r.oneIn(2) {
+			r.c.CrashBeforeSave(i, nth) // The failed save does not count.
+		}
 	}
 	for range maxFew {
 		r.commit(1)
 	}
+	r.c.Until(r.timeout(), func() bool { return !r.c.IsUp(r.victim) || r.isCaughtUp(r.victim) })
+	r.c.RemoveCrashPoint(r.victim)
+	r.reconnect(r.victim)
 	r.awaitCatchUp(r.victim)
 
 	hit := slices.DeleteFunc(targets, func(i int) bool { return r.c.FailedSaves(i) == before[i] })
 	if slices.Contains(hit, r.victim) {
 		r.recordFault(hit...)
 	}
+}
+
+// failCandidacy lets the save fail with which the victim begins an election. Its log is longer than those of the other
+// followers, so a bare quorum without the leader depends on its trying again.
+func (r *round) failCandidacy() {
+	leader := r.awaitLeader()
+	if leader == none || leader == r.victim {
+		return
+	}
+
+	r.c.Block([]int{leader, r.victim}, sim.BlockAll, sim.Keep)
+	r.c.StartMany(leader, 1)
+	r.c.Sleep(r.c.Heartbeat())
+	r.reserveElection(r.victim)
+
+	before := r.c.FailedSaves(r.victim)
+	r.c.FailSave(r.victim, 1)
+	failed := r.c.Until(r.timeout(), func() bool { return r.c.FailedSaves(r.victim) > before })
+	if failed {
+		r.recordFault(r.victim)
+	}
+	r.openElection()
 }
 
 // recordFault records that the fault has hit one or two replicas at its step.

@@ -72,6 +72,22 @@ func (r *round) holdFrom(senders ...int) (hasHeld func() bool) {
 	return held.Load
 }
 
+// holdEntriesToVictim keeps the absent replicas cut off, and holds the entries and snapshots for the victim until the
+// next update of the network.
+func (r *round) holdEntriesToVictim() {
+	absent := slices.Clone(r.absent)
+	victim := r.victim
+	what := append(r.describeBlock(nil), fmt.Sprintf("entries and snapshots to %d", victim))
+	r.c.BlockIf(what, func(from, to int, m *trace.Message) bool {
+		hasData := isSnapshot(m) || m.Raft != nil && len(m.Raft.Entries) > 0
+		return slices.Contains(absent, from) || slices.Contains(absent, to) || to == victim && hasData
+	})
+}
+
+func isSnapshot(m *trace.Message) bool {
+	return m.Raft != nil && m.Raft.Kind == raftiface.MessageInstallSnapshot
+}
+
 // isKnownRequest reports whether a message that is not known to be a reply is certainly a request.
 func isKnownRequest(m *trace.Message) bool {
 	return m.Raft != nil && m.Raft.Kind != raftiface.MessageOther

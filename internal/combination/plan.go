@@ -15,9 +15,9 @@ const Seeds = 47
 // alternate between the two halves of the combinations and eventually visit every share.
 const stride = Seeds/2 + 1
 
-// saveWeight is how often each combination with a fault at a save occurs. Every other step goes with more faults,
-// and a recovery has several saves.
-const saveWeight = 4
+// narrowWeight is how often a combination occurs if its step goes with few faults, or its fault with few steps. Such
+// values would otherwise get far fewer rounds than the rest.
+const narrowWeight = 4
 
 // These are the PCG streams of this package. The values are arbitrary.
 const (
@@ -85,8 +85,8 @@ func (f Factors) weight(features raftiface.Features) int {
 	switch {
 	case !f.isPossible(features):
 		return 0
-	case f.Step.isSave():
-		return saveWeight
+	case f.Step.isSave() || f.Fault == SaveError:
+		return narrowWeight
 	}
 	return 1
 }
@@ -107,6 +107,9 @@ func complete(f Factors, features raftiface.Features, rng *rand.Rand) Factors {
 		f.Backlog = pick(rng, backlogs...)
 		f.End = pick(rng, ends...)
 		f.Duty = pick(rng, duties...)
+		if f.Fault == SaveError && f.Step == Candidacy {
+			f.Duty = Quorum // Otherwise another replica wins, and its heartbeats reset the victim.
+		}
 		if f.isPossible(features) {
 			return f
 		}
