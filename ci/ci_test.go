@@ -242,7 +242,7 @@ func TestGate(t *testing.T) {
 		r := command(t, Main, "-for=1ms", "-seed=7", "-run=TestRandom/chaos/Swarm", ".")
 		require.Equal(t, cli.Passed, r.exit)
 		require.Regexp(t, `Note: the default seeds took \w+, longer than -for 1ms\n`, r.out)
-		require.Contains(t, r.out, "\n15 runs with seeds 7 to 21")
+		require.Contains(t, r.out, "\n40 runs with seeds 7 to 46")
 	})
 	t.Run("shards", func(t *testing.T) {
 		dir := t.TempDir()
