@@ -101,6 +101,7 @@ const (
 	Slowness  Fault = "slowness"   // Its disk or its service is slow for the rest of the round.
 	Transfer  Fault = "transfer"   // The leader is asked to transfer its leadership to it, or away from it.
 	SaveError Fault = "save-error" // One of its saves returns an error.
+	Straggler Fault = "straggler"  // Its snapshot arrives after a retry has, and after it has taken a later one.
 )
 
 // End is the end of the exchange that the fault hits.
@@ -132,7 +133,7 @@ var (
 	members  = []Members{Stable, Missed, Abandoned, Pending, Joint, Joining, Leaving}
 	backlogs = []Backlog{Lost, InOrder, Reordered, AfterCatchUp, AfterElection}
 	steps    = []Step{Rejection, Transmission, BeforeSave, AfterSave, Acknowledgement, Vote, Candidacy, Victory}
-	faults   = []Fault{Crash, Shutdown, Partition, Delay, Slowness, Transfer, SaveError}
+	faults   = []Fault{Crash, Shutdown, Partition, Delay, Slowness, Transfer, SaveError, Straggler}
 	ends     = []End{Victim, Peer, Both}
 	duties   = []Duty{Voting, Campaigning, Quorum, Restarting, Leading}
 )
@@ -194,6 +195,8 @@ func (f Factors) contradiction() error {
 		return fmt.Errorf("a %s has the step %q; want %q or %q", SaveError, f.Step, BeforeSave, Candidacy)
 	case f.Fault == SaveError && f.Step == Candidacy && f.End != Victim:
 		return fmt.Errorf("a %s of a candidate has the end %q; want %q", SaveError, f.End, Victim)
+	case f.Fault == Straggler && (f.CatchUp != BySnapshot || f.Step != Transmission || f.End != Victim):
+		return errors.New(`a "straggler" needs the catch-up "snapshot", the step "transmission" and the end "victim"`)
 	case f.Step.isSave() && (f.Fault != Crash && f.Fault != SaveError || f.End == Peer):
 		return fmt.Errorf(`the step %q has a %s of %q; want a crash or save-error of "victim" or "both"`,
 			f.Step, f.Fault, f.End)

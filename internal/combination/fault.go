@@ -185,6 +185,8 @@ func (r *round) inject(targets []int) bool {
 		return true // It takes effect at the next save or entry.
 	case Transfer:
 		return r.transfer(targets[0])
+	case Straggler:
+		return r.delaySnapshot()
 	}
 	return r.c.FaultsInEffect() > before
 }
@@ -202,6 +204,31 @@ func (r *round) partition(targets []int) {
 	for _, i := range targets {
 		r.reconnect(i)
 	}
+}
+
+// delaySnapshot holds the snapshot that is on its way to the victim until all of its content is outdated, and reports
+// whether it then arrived.
+func (r *round) delaySnapshot() bool {
+	r.cutOff(r.victim)
+	r.c.Sleep(r.c.Heartbeat() / 4)
+	r.reconnect(r.victim)
+
+	// A leader may send nothing else until its call has timed out.
+	before := r.c.SnapshotsReceived(r.victim)
+	r.c.Until(sim.HeldCallTimeout, func() bool {
+		return r.c.SnapshotsReceived(r.victim) > before || r.isCaughtUp(r.victim)
+	})
+	caughtUp := r.bringUpToDate()
+	if caughtUp {
+		if r.want.Members != Stable {
+			r.toggleOneOf(r.c.Others(r.victim, r.bystander, r.leader()))
+		}
+		r.compact(r.victim)
+	}
+
+	released := r.release(r.isSnapshotForVictim, atOnce)
+	r.c.Sleep(sim.PollInterval)
+	return caughtUp && released > 0
 }
 
 // slowDown slows down the disks or the services of replicas, and gives them work.

@@ -40,16 +40,21 @@ func (r *round) changeMembersInAbsence() {
 	case Joining:
 		r.completeChange(r.withoutVote(r.victim))
 	case Missed:
-		others := r.c.Others(r.victim, r.leader())
-		shuffle(r.rand, others)
-		for _, i := range others {
-			if to := r.toggled(i); to.Quorum(func(i int) bool { return !slices.Contains(r.absent, i) }) {
-				completed := r.completeChange(to)
-				r.recordMembers(completed)
-				return
-			}
+		completed := r.toggleOneOf(r.c.Others(r.victim, r.leader()))
+		r.recordMembers(completed)
+	}
+}
+
+// toggleOneOf changes the membership of one of the replicas, such that those present remain a quorum. It reports
+// whether the change was completed.
+func (r *round) toggleOneOf(replicas []int) bool {
+	shuffle(r.rand, replicas)
+	for _, i := range replicas {
+		if to := r.toggled(i); to.Quorum(func(i int) bool { return !slices.Contains(r.absent, i) }) {
+			return r.completeChange(to)
 		}
 	}
+	return false
 }
 
 // changeMembersAtReturn requests the change that is in progress when the victim returns, if the combination has one.

@@ -133,6 +133,10 @@ func (r *round) isBacklog(from, to int, _ *trace.Message) bool {
 	return (from == r.victim || to == r.victim) && !slices.Contains(r.absent, to)
 }
 
+func (r *round) isSnapshotForVictim(_, to int, m *trace.Message) bool {
+	return to == r.victim && isSnapshot(m)
+}
+
 // releaseBacklog releases the backlog if its fate is one of the given ones.
 func (r *round) releaseBacklog(due ...Backlog) {
 	if !slices.Contains(due, r.want.Backlog) {

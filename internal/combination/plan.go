@@ -85,7 +85,7 @@ func (f Factors) weight(features raftiface.Features) int {
 	switch {
 	case !f.isPossible(features):
 		return 0
-	case f.Step.isSave() || f.Fault == SaveError:
+	case f.Step.isSave() || f.Fault == SaveError || f.Fault == Straggler:
 		return narrowWeight
 	}
 	return 1

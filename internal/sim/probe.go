@@ -19,8 +19,8 @@ const (
 	Late Guarantee = "late"
 )
 
-// heldCallTimeout is how long a call may wait for a message that a probe keeps back.
-const heldCallTimeout = 7 * time.Second
+// HeldCallTimeout is how long a call may wait for a message that the network holds.
+const HeldCallTimeout = 7 * time.Second
 
 // RunProbe heals all faults and calls check. If [Spare] is requested and canSpare agrees, check receives the victims of
 // the last block, which it must keep unavailable. Triggers that fire during the probe do not end a later [Sim.Await].
@@ -36,8 +36,8 @@ func (s *Sim) RunProbe(guarantees []Guarantee, canSpare func(absent []int) bool,
 
 	s.victims = nil
 	if slices.Contains(guarantees, Late) {
-		s.AllowOutage(heldCallTimeout)
-		storeMax(&s.performance.heldUntil, int64(s.Now()+heldCallTimeout))
+		s.AllowOutage(HeldCallTimeout)
+		storeMax(&s.performance.heldUntil, int64(s.Now()+HeldCallTimeout))
 		blocked = Keep
 	}
 
