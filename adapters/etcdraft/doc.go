@@ -29,6 +29,10 @@
 // guarantees, and fails the run with a panic that names the broken one. An adapter for another
 // library works without such a monitor.
 //
+// The monitor describes version 3.7.0. A fork that changes this behavior on purpose, for example
+// by batching messages differently, can be a correct Raft and still fail. Set the environment
+// variable RAFTCHECK_NO_ETCD_MONITOR=1 to test it with the suites alone.
+//
 // # How the adapter implements raftiface
 //
 //   - Index of Start (raft.go). The library does not return the index of a proposal.

@@ -50,7 +50,8 @@
 //     recommends. A leader answers after it has committed an entry of its term. The result is the
 //     index of the last command or configuration up to the commit index.
 //   - Features. The library supports Snapshots, CheckQuorum (its leader lease), ReadIndex,
-//     LeaderTransfer, Membership, Learners and Shutdown, and PreVote in one variant.
+//     LeaderTransfer, Membership, Learners and Shutdown, and PreVote in one variant. SaveErrors
+//     is declared only with raftcheck exact.
 //
 // # Where the adapter decides
 //

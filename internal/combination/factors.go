@@ -101,7 +101,7 @@ const (
 	Slowness  Fault = "slowness"   // Its disk or its service is slow for the rest of the round.
 	Transfer  Fault = "transfer"   // The leader is asked to transfer its leadership to it, or away from it.
 	SaveError Fault = "save-error" // One of its saves returns an error.
-	Straggler Fault = "straggler"  // Its snapshot arrives after a retry has, and after it has taken a later one.
+	Straggler Fault = "straggler"  // A snapshot reaches it after it has caught up and taken a later one.
 )
 
 // End is the end of the exchange that the fault hits.

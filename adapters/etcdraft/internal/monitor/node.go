@@ -2,7 +2,8 @@
 // and the contents of a Ready. The suites cannot check these, because other correct Rafts behave differently.
 //
 // The monitor only observes. It panics at a violation, as the library does for its own invariants. The guarantees come
-// from the comments of the library, mostly those on Config, Ready and tracker.Progress.
+// from version 3.7.0: from its comments on Config, Ready and tracker.Progress, and for details such as rejection hints
+// from its code. A correct fork may differ.
 package monitor
 
 import (
@@ -13,7 +14,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// offVar is the environment variable that turns the checks off, in order to test what the suites find on their own.
+// offVar is the environment variable that turns the checks off unless it is empty. It is for forks that behave
+// differently on purpose, and for measuring what the suites find on their own.
 const offVar = "RAFTCHECK_NO_ETCD_MONITOR"
 
 // A Node is a RawNode whose outputs are checked. To let it tell which input caused an output, handle Readys until
