@@ -37,6 +37,7 @@ type stallTimer struct {
 	since   time.Duration // when the stall began
 	id      uint64        // orders timers that are set at the same instant
 	replica int           // the owner of the stalled goroutines; negative if unknown
+	inCall  bool          // the simulator is waiting for the stalled call, such as GetState
 	end     func()        // releases the goroutines
 	cancel  func() bool   // stops the timer, and reports whether it was still pending
 }
@@ -102,13 +103,14 @@ func (s *Sim) Thaw(replica int) {
 }
 
 // observe thaws half of a replica's goroutines when it requests votes. An election takes only a round trip, so a random
-// delay would hardly ever end in it. The other half may last until the replica is leader.
+// delay would hardly ever end in it. The other half may last until the replica is leader. So may all calls of
+// GetState and Start, whose results depend on that.
 func (s *stalls) observe(e trace.Event) {
 	if e.Kind != trace.Sent || !s.hasFrozen.Load() {
 		return
 	}
 	if m := e.Message.Raft; m != nil && m.Kind == raftiface.MessageRequestVote {
-		s.thawIf(func(f *stallTimer) bool { return f.replica == e.From && f.since < e.At && f.id%2 == 0 })
+		s.thawIf(func(f *stallTimer) bool { return f.replica == e.From && f.since < e.At && !f.inCall && f.id%2 == 0 })
 	}
 }
 
@@ -227,6 +229,7 @@ func (s *stalls) startTimer(at stall, random uint64, mode *stallMode, ended chan
 	duration := time.Duration(1+random%maxMillis) * time.Millisecond
 
 	timer := &stallTimer{since: at.since, id: random, replica: hooks.CurrentReplica()}
+	timer.inCall = mode.freezes && isInCall()
 	timer.end = func() {
 		s.recordEnd(at, timer.replica, duration)
 		s.removeFrozen(timer)
