@@ -177,8 +177,10 @@ func checkLeaderPersisted(m *model, s sentMessage) *InvalidMessage {
 		return nil
 	}
 
-	// The leader may have committed the entry just before it applied its latest configuration.
-	configurations := m.members.possibleFrom(r.configIndex - 1)
+	configurations := m.members.possibleFrom(r.configIndex)
+	if entry.Index <= r.previousQuorumIndex { // It may have been committed before the latest configuration took effect.
+		configurations = m.members.possibleFrom(r.configIndex - 1)
+	}
 	isFollowerWithEntry := func(voter int) bool { return voter != s.from && acks[voter] >= entry.Index }
 	if isQuorumOfAny(configurations, isFollowerWithEntry) {
 		return nil

@@ -258,6 +258,7 @@ func (m *model) recordConfiguration(e trace.Event) {
 		m.commit = max(m.commit, reached)
 	}
 	r.configIndex = e.Index
+	r.previousQuorumIndex = reached
 	m.members.apply(e.Index, *e.Members)
 }
 

@@ -189,6 +189,20 @@ func TestRulesByConfiguration(t *testing.T) {
 			s.configure(2, voters(0, 1, 2, 3), 0)
 			s.requestUnsaved(0, 2, appendEntries(1, entry(3, 1), 3), nil)
 		}},
+		{"committed by the old followers alone, in the larger configuration", PersistBeforeReply, func(s *script) {
+			s.change(0, voters(0, 1, 2, 3))
+			s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
+			s.configure(2, voters(0, 1, 2, 3), 0)
+			accepted := s.add(trace.Accepted, 0, -1, nil)
+			accepted.Index, accepted.Term = 3, 1
+			saves := s.saves[0]
+			accepted.Saves = saves
+			for _, follower := range []int{1, 2} {
+				s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1, 1), yes(1))
+			}
+			s.saves[0] = saves
+			s.requestUnsaved(0, 1, appendEntries(1, entry(3, 1), 3), nil)
+		}},
 		{"committed by another replica than the only voter", CommitQuorum, func(s *script) {
 			s.change(0, voters(0))
 			s.configure(2, voters(0), 0)

@@ -76,6 +76,9 @@ type replica struct {
 	mayBeSoleVoter bool            // it may have been the only voter, which commits without acknowledgements
 	failedSaves    []time.Duration // when its saves have returned errors, in order
 
+	// previousQuorumIndex is the highest index that it could have committed before it applied configIndex.
+	previousQuorumIndex int
+
 	claims
 	inbox
 	activity
