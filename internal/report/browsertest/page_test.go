@@ -2,6 +2,7 @@ package browsertest
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -55,7 +56,12 @@ func TestGroups(t *testing.T) {
 	f.Groups = [][]int{{0, 1}, {2, 3, 4}}
 	b := open(t, f)
 	b.openRun(0)
-	require.Regexp(t, `\d → \d g0( g1)?\n`, get[string](b, `document.querySelector(".events").innerText`))
+	events := get[string](b, `document.querySelector(".events").innerText`)
+	messages := regexp.MustCompile(`(?m)^\d → \d.*$`).FindAllString(events, -1)
+	require.NotEmpty(t, messages)
+	for _, message := range messages {
+		require.Regexp(t, `^([01] → [01] g0|[01] → [2-4] g0 g1|[2-4] → [01] g1 g0|[2-4] → [2-4] g1)$`, message)
+	}
 	require.Contains(t, get[string](b, `document.querySelector(".facts").innerText`), " of group ")
 	b.click("group 0")
 	require.Equal(t, []int{2, 3, 4},

@@ -88,6 +88,9 @@ func buggy(t *testing.T) (dir string) {
 		"	var reply AppendReply\n", "	var reply AppendReply\n	if has(\"misplaced entries\") {\n"+
 			"\t\tr.mu.Lock()\n\t\targs.Prev = r.next[peer] - 1\n\t\targs.PrevTerm = r.at(args.Prev).Term\n"+
 			"\t\tr.mu.Unlock()\n\t}\n",
+		// Misplaced entries could otherwise move nextIndex beyond the log, and panic before any log differs.
+		"args.Prev+len(args.Entries))\n		return",
+		"minInt(r.last(), args.Prev+len(args.Entries)))\n		return",
 		"	if r.killed || !r.follow(args.Term, &reply.Term) || args.Index",
 		"	if has(\"old term\") {\n\t\targs.Term = r.disk.Term\n\t}\n"+
 			"	if r.killed || !r.follow(args.Term, &reply.Term) || args.Index",
