@@ -166,6 +166,7 @@ func (n *Node) check(ready raft.Ready, hasReady bool) {
 // require panics unless a guarantee holds in the current transition.
 func (n *Node) require(holds bool, guarantee string) {
 	if !holds {
-		panic(fmt.Sprintf("the library breaks its guarantee that %s\n%v", guarantee, &n.next))
+		panic(fmt.Sprintf("the library breaks its guarantee that %s\n%v\n"+
+			"If your version differs from 3.7.0 on purpose here, set %s=1", guarantee, &n.next, offVar))
 	}
 }
