@@ -112,13 +112,16 @@ func (r *recordedRates) check(t *testing.T, p *patch, caught int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	switch before := r.caught[p.key()]; {
+	switch before, isRecorded := r.caught[p.key()]; {
 	case *updateFlag:
 		r.caught[p.key()] = caught
 		content, err := json.MarshalIndent(r.caught, "", "\t")
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(ratesFile, append(content, '\n'), 0o666))
-	case *scenariosFlag == "" && before-caught > maxDrop:
+	case *scenariosFlag != "", *patchesFlag != "": // No rates are recorded for these.
+	case !isRecorded:
+		t.Errorf("%s has no rate for %q; record it with -update", ratesFile, p.key())
+	case before-caught > maxDrop:
 		t.Errorf("%s catches the bug in %d of %d trials, but %s has %d: %s",
 			p.scenario, caught, trials, ratesFile, before, p.what)
 	}
