@@ -69,7 +69,7 @@ func (c *codec) frame(f *frame) {
 		c.bytes(&m.Snapshot)
 	case opStall:
 		id := int(f.Place.ID)
-		c.ints(&id)
+		c.ints(&id, (*int)(&f.Place.Point))
 		c.strings(&f.Place.Line, &f.Place.Function)
 		f.Place.ID = uint64(id)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/payload"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -83,6 +84,7 @@ func (p *proxy) performLocked(f *frame) error {
 		})
 	case f.Op == opStall:
 		f.Place.Line, f.Place.Function = clip(f.Place.Line), clip(f.Place.Function)
+		f.Place.Point = hooks.BeforeLock // Graded code is delayed nowhere else, and could send an invalid value.
 		return p.answerLocked(f.ID, func() frame {
 			p.host.Stall(f.Place)
 			return frame{}
