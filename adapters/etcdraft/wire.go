@@ -121,7 +121,7 @@ func (r *Raft) startFrom(s *raftpb.Snapshot) {
 
 // translate returns the meaning of the library's messages in the paper's terms. In the library,
 // replies are separate messages, which do not refer to a request. Heartbeats have no index in the
-// log. The rules for messages do not apply to transfers and the heartbeats before a
+// log. The protocol invariants do not apply to transfers and the heartbeats before a
 // read.
 func translate(_ string, content any, _ bool) (meaning raftiface.Message, ok bool) {
 	if _, isEmpty := content.(*Received); isEmpty { // the answer to a snapshot follows in a message of its own
