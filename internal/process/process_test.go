@@ -264,6 +264,7 @@ func TestTemp(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	temp, err := NewTemp("raftcheck-test-")
 	require.NoError(t, err)
+	require.Contains(t, filepath.Base(temp.Dir), fmt.Sprint(os.Getpid()), "no other process may choose this name")
 	require.NoError(t, temp.Command(t.Context(), nil, "sh", "-c", `touch "$TMPDIR/file"`).Run())
 	require.FileExists(t, filepath.Join(temp.Dir, "file"))
 	require.NoError(t, temp.Remove())

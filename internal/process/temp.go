@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"time"
@@ -20,7 +21,9 @@ func NewTemp(prefix string) (Temp, error) { return NewTempIn("", prefix) }
 
 // NewTempIn is like [NewTemp], but creates the directory in parent. "" means [os.TempDir].
 func NewTempIn(parent, prefix string) (Temp, error) {
-	dir, err := os.MkdirTemp(parent, prefix)
+	// With the deterministic runtime, every process generates the same random names. The process ID keeps the late
+	// cleanup of an earlier process away from this directory. It has a fixed width because path lengths affect runs.
+	dir, err := os.MkdirTemp(parent, fmt.Sprintf("%s%07d-", prefix, os.Getpid()))
 	if err != nil {
 		return Temp{}, err
 	}
