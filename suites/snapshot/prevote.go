@@ -110,9 +110,7 @@ func stageOldInstallReply(c *cluster.Cluster) (reached bool) {
 	c.Partition([]int{leader, behind}, rest)
 	var hasReply atomic.Bool
 	c.BlockTo(leader, "replies to snapshots", func(from int, m *trace.Message) bool {
-		isReply := isKind(m, raftiface.MessageInstallSnapshotReply) ||
-			isKind(m.Request, raftiface.MessageInstallSnapshot)
-		if from != behind || !isReply {
+		if from != behind || !isSnapshotReply(m) {
 			return false
 		}
 		hasReply.Store(true)

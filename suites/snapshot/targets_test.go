@@ -1,0 +1,78 @@
+package snapshot
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// reaches reports whether events that are a second apart show a target state. Voters give up on a leader in two.
+func reaches(state target, events ...trace.Event) bool {
+	tracker := newInstallTracker(3)
+	tracker.minSilence = 2 * time.Second
+	for i, e := range events {
+		e.At = time.Duration(i) * time.Second
+		tracker.record(e)
+	}
+	return tracker.reached[state]
+}
+
+func sent(from, to int, m raftiface.Message) trace.Event {
+	return trace.Event{Kind: trace.Sent, From: from, To: to, Message: &trace.Message{Raft: &m}}
+}
+
+func delivered(e trace.Event) trace.Event {
+	e.Kind = trace.Delivered
+	return e
+}
+
+func TestRivalAfterInstall(t *testing.T) {
+	const winner, voter, late = 0, 1, 2
+	last := raftiface.EntryID{Index: 9, Term: 1}
+	noOp := raftiface.EntryID{Index: 10, Term: 2}
+	snapshot := func(last raftiface.EntryID) trace.Event {
+		m := raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: 2, Last: last}
+		return delivered(sent(winner, voter, m))
+	}
+	appends := func(term int, entries ...raftiface.EntryID) trace.Event {
+		m := raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: term, Entries: entries}
+		return delivered(sent(winner, voter, m))
+	}
+	vote := sent(voter, winner, raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 2, Yes: true})
+	rival := delivered(sent(late, voter, raftiface.Message{Kind: raftiface.MessageRequestVote, Term: 2, Last: last}))
+	install := trace.Event{Kind: trace.Installed, From: voter}
+	wait := trace.Event{}
+	holds := func(events ...trace.Event) bool { return reaches(rivalAfterInstall, events...) }
+
+	assert.True(t, holds(vote, appends(2, noOp), snapshot(last), install, rival))
+	assert.False(t, holds(snapshot(last), install, rival), "there is no vote to forget")
+	assert.False(t, holds(vote, snapshot(last), wait, rival), "only a chunk has arrived")
+	assert.False(t, holds(vote, snapshot(noOp), install, rival), "the snapshot is ahead of the rival's log")
+	assert.False(t, holds(vote, snapshot(last), appends(2, noOp), install, rival), "an entry is ahead of it")
+	assert.False(t, holds(vote, snapshot(last), install, appends(3), wait, rival), "the voter has left the term")
+	assert.False(t, holds(vote, snapshot(last), install, appends(2), rival), "the voter still has a leader")
+}
+
+func TestStaleInstallReply(t *testing.T) {
+	const leader, behind = 0, 1
+	leads := func(term int) trace.Event {
+		return trace.Event{Kind: trace.Shown, From: leader, Term: term, Leader: true}
+	}
+	campaign := sent(behind, leader, raftiface.Message{Kind: raftiface.MessageRequestVote, Term: 3})
+	snapshot := delivered(sent(leader, behind, raftiface.Message{Kind: raftiface.MessageInstallSnapshot, Term: 1}))
+	accept := sent(behind, leader, raftiface.Message{Kind: raftiface.MessageInstallSnapshotReply, Term: 1})
+	reject := sent(behind, leader, raftiface.Message{Kind: raftiface.MessageInstallSnapshotReply, Term: 3})
+	crash := trace.Event{Kind: trace.Halted, From: leader}
+	stepDown := trace.Event{Kind: trace.Shown, From: leader, Term: 4}
+	holds := func(events ...trace.Event) bool { return reaches(staleInstallReply, events...) }
+
+	assert.True(t, holds(campaign, snapshot, reject, leads(4), delivered(reject)))
+	assert.False(t, holds(snapshot, accept, campaign, leads(4), delivered(accept)), "the follower has the snapshot")
+	assert.False(t, holds(campaign, snapshot, reject, leads(2), delivered(reject)), "the reply deposes the leader")
+	assert.False(t, holds(campaign, snapshot, reject, leads(4), crash, delivered(reject)), "the leader has crashed")
+	assert.False(t, holds(campaign, snapshot, reject, leads(4), stepDown, delivered(reject)), "it has stepped down")
+}
