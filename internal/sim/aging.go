@@ -83,10 +83,15 @@ func (m *linkMeter) take() (messages, bytes int) {
 }
 
 // ProbeSpeed runs the workload while only a bare quorum of the voters is available, so that each write needs the
-// suspect. The first call measures the fresh cluster, and later ones warn if the cluster has become much worse.
+// suspect. The first undisturbed measurement stands for the fresh cluster, even if faults have preceded it. Later calls
+// warn if the cluster has become much worse, and only they count as a check of [Speed].
 func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
+	if s.performance.hasOtherLoad {
+		s.NoteRequest("the probe skips %q, because the operations of the schedule would distort it", Speed)
+		return
+	}
 	leader := s.Roles().Leader
-	if !slices.Contains(voters, leader) || len(voters) < 3 || s.dataTime() > 0 || s.performance.hasOtherLoad {
+	if !slices.Contains(voters, leader) || len(voters) < 3 || s.dataTime() > 0 {
 		return
 	}
 
@@ -126,7 +131,7 @@ func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 	s.CountGuarantee(Speed)
 	if f := s.compare(*fresh, aged); f != nil {
 		how := fmt.Sprintf("this is the best of %d tries from %.6fs on, with leader %d and follower %d, "+
-			"while the replicas %v were unavailable. The fresh cluster was measured in the same way at %.6fs",
+			"while the replicas %v were unavailable. The earlier measurement was made in the same way at %.6fs",
 			maxMeasurements, aged.at.Seconds(), leader, suspect, absent, fresh.at.Seconds())
 		f.What = append(f.What, how)
 		s.warn(s.explainSizes(*f))
@@ -195,7 +200,7 @@ func bestOf(a, b measurement) measurement {
 
 // compare returns a warning for the first respect in which the aged cluster is much worse, or nil.
 func (s *Sim) compare(fresh, aged measurement) *rules.Failure {
-	const format = "%s: %v after the faults, but %v on the fresh cluster; want at most %v"
+	const format = "%s: %v after the faults, but %v earlier in the run; want at most %v"
 
 	for _, t := range []struct {
 		what               string
