@@ -50,6 +50,7 @@ func (d *serviceDelay) wait(s *sim.Sim, replica int) {
 		return
 	}
 	slow.count()
+	s.NoteSlowdown(replica)
 	done := make(chan struct{})
 	cancel := s.Network().After(slow.takes, func() { close(done) })
 	select {

@@ -24,4 +24,5 @@
 //	network.go   holding and releasing messages
 //	fault.go     waiting for the step, and injecting the fault
 //	duty.go      the victim's duties
+//	evidence.go  confirming factors from the messages that arrive
 package combination

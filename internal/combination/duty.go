@@ -84,17 +84,24 @@ func (r *round) campaign(candidate int) {
 		return
 	}
 
+	voter := none
+	if r.want.Duty == Voting && r.want.Members != Leaving { // A candidate need not ask a replica that has left.
+		voter = r.victim
+	}
+	stop := r.watch(asksForVote(candidate, voter))
+
 	r.reserveElection(candidate)
 	r.c.ForgetTriggers()
 	asked := r.awaitTrigger(candidate, r.electionTimeout()/2, sim.Elected)
 	if !asked && r.leader() != candidate {
 		asked = r.awaitTrigger(candidate, 2*r.electionTimeout(), sim.Asks, sim.Campaigns)
 	}
-	if asked {
+	r.c.Sleep(sim.PollInterval) // The replies arrive.
+
+	hasArrived := stop()
+	if asked && hasArrived {
 		r.reached.Duty = r.want.Duty
 	}
-
-	r.c.Sleep(sim.PollInterval) // The replies arrive.
 	r.candidate = none
 	r.cutOff(r.bystander)
 }

@@ -119,7 +119,7 @@ type Duty string
 
 // These are the duties.
 const (
-	Voting      Duty = "vote"     // Another replica asks its voters for votes: the bystander, if there is one.
+	Voting      Duty = "vote"     // Another replica, preferably the bystander, asks for its vote unless it is leaving.
 	Campaigning Duty = "campaign" // It campaigns with the log that the fault has left.
 	Quorum      Duty = "quorum"   // It is part of a bare quorum without the leader, unless it leads itself.
 	Restarting  Duty = "restart"  // It catches up, and then restarts from what it has saved.
@@ -160,21 +160,24 @@ func (f Factors) AddNeeds(needs raftiface.Features) raftiface.Features {
 // Validate returns an error if a factor has an unknown value, or if two values contradict each other.
 func (f Factors) Validate() error {
 	return cmp.Or(
-		checkValue("log", f.Log, logs),
-		checkValue("catch_up", f.CatchUp, catchUps),
-		checkValue("members", f.Members, members),
-		checkValue("backlog", f.Backlog, backlogs),
-		checkValue("step", f.Step, steps),
-		checkValue("fault", f.Fault, faults),
-		checkValue("end", f.End, ends),
-		checkValue("duty", f.Duty, duties),
+		CheckKnown("log", logs, f.Log),
+		CheckKnown("catch_up", catchUps, f.CatchUp),
+		CheckKnown("members", members, f.Members),
+		CheckKnown("backlog", backlogs, f.Backlog),
+		CheckKnown("step", steps, f.Step),
+		CheckKnown("fault", faults, f.Fault),
+		CheckKnown("end", ends, f.End),
+		CheckKnown("duty", duties, f.Duty),
 		f.contradiction(),
 	)
 }
 
-func checkValue[T ~string](factor string, value T, known []T) error {
-	if !slices.Contains(known, value) {
-		return fmt.Errorf("the factor %q is %q, want one of %q", factor, value, known)
+// CheckKnown returns an error if a field of a schedule file has a name that is not one of the known ones.
+func CheckKnown[T ~string](field string, known []T, names ...T) error {
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("the field %q has %q, want one of %q", field, name, known)
+		}
 	}
 	return nil
 }

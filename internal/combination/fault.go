@@ -182,7 +182,7 @@ func (r *round) inject(targets []int) bool {
 		return hasHeld()
 	case Slowness:
 		r.slowDown(targets)
-		return true // It takes effect at the next save or entry.
+		return false // It takes effect at a later save or entry, if at all.
 	case Transfer:
 		return r.transfer(targets[0])
 	case Straggler:
@@ -231,13 +231,23 @@ func (r *round) delaySnapshot() bool {
 	return caughtUp && released > 0
 }
 
-// slowDown slows down the disks or the services of replicas, and gives them work.
+// slowDown slows down the disks or the services of replicas, and gives them work. It records the fault for those
+// that have had to wait by the end of the round.
 func (r *round) slowDown(targets []int) {
+	before := map[int]int{}
 	for _, i := range targets {
+		before[i] = r.c.Slowdowns(i)
 		slow := pick(r.rand, r.c.SlowStorage, r.c.SlowService)
 		slow(i, r.c.Heartbeat()/2)
 	}
 	r.c.Write(r.few())
+
+	r.confirmLater(func() {
+		hit := slices.DeleteFunc(targets, func(i int) bool { return r.c.Slowdowns(i) == before[i] })
+		if len(hit) > 0 {
+			r.recordFault(hit...)
+		}
+	})
 }
 
 // transfer asks the leader to hand over to the target or, if it is the target, to another voter. It reports whether

@@ -144,29 +144,41 @@ func (r *round) releaseBacklog(due ...Backlog) {
 	}
 
 	fate := atOnce
-	released := 0
 	switch r.want.Backlog {
 	case Lost:
 		fate = labrpc.Lose
 	case Reordered:
-		released = r.release(r.oldestOfEachLink(), overtaken)
+		r.reorderBacklog()
+		return
 	}
 
-	released += r.release(r.isBacklog, fate)
+	released := r.release(r.isBacklog, fate)
 	if released > 0 {
 		r.reached.Backlog = r.want.Backlog
 	}
 }
 
-// oldestOfEachLink returns a function that selects the first message of the backlog that it sees on each link.
-func (r *round) oldestOfEachLink() labrpc.Gate {
-	type link struct{ from, to int }
-	seen := map[link]bool{}
-	return func(from, to int, m *trace.Message) bool {
-		isFirst := !seen[link{from, to}]
-		seen[link{from, to}] = true
-		return isFirst && r.isBacklog(from, to, m)
-	}
+type link struct{ from, to int }
+
+// reorderBacklog releases the backlog such that the oldest message of each link arrives last.
+func (r *round) reorderBacklog() {
+	oldest := map[link]*trace.Message{}
+	r.release(func(from, to int, m *trace.Message) bool {
+		if oldest[link{from, to}] != nil || !r.isBacklog(from, to, m) {
+			return false
+		}
+		oldest[link{from, to}] = m
+		return true
+	}, overtaken)
+
+	stop := r.watch(isOvertaken(oldest))
+	r.release(r.isBacklog, atOnce)
+	r.confirmLater(func() {
+		wasOvertaken := stop()
+		if wasOvertaken {
+			r.reached.Backlog = Reordered
+		}
+	})
 }
 
 // reserveElection lets only one replica win the next election, by holding the others' heartbeats and vote requests.

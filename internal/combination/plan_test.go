@@ -41,7 +41,7 @@ func TestInvalidFactors(t *testing.T) {
 	require.ErrorContains(t, f.Validate(), `a "current" log`)
 
 	f.End = "leader"
-	require.EqualError(t, f.Validate(), `the factor "end" is "leader", want one of ["victim" "peer" "both"]`)
+	require.EqualError(t, f.Validate(), `the field "end" has "leader", want one of ["victim" "peer" "both"]`)
 }
 
 func TestPairMustBeReachedInOneRound(t *testing.T) {

@@ -27,6 +27,8 @@ type round struct {
 	bystander int   // stays behind until the victim leads; none if the cluster cannot spare it
 	absent    []int // the replicas that are cut off from the rest; each may also be down
 	candidate int   // the only replica that the network lets win an election, or none
+
+	confirmations []func() // see confirmLater
 }
 
 // Run steers the cluster into a combination, and then checks that it recovers. If the round misses its log, catch-up
@@ -60,6 +62,10 @@ func (r *round) run() {
 	before := r.c.SnapshotsReceived(r.victim)
 	r.injectAtStep()
 	r.performDuty()
+
+	for _, confirm := range r.confirmations {
+		confirm()
+	}
 	gotSnapshot := r.c.SnapshotsReceived(r.victim) > before
 	if gotSnapshot == (r.want.CatchUp == BySnapshot) {
 		r.reached.CatchUp = r.want.CatchUp

@@ -69,7 +69,9 @@ func TestRoundAfterOtherFaults(t *testing.T) {
 
 // The search for the cause of a failure omits faults, which must not break a round.
 func TestRoundWithOmittedFault(t *testing.T) {
-	for _, fault := range []combination.Fault{combination.Crash, combination.Shutdown, combination.Delay} {
+	for _, fault := range []combination.Fault{
+		combination.Crash, combination.Shutdown, combination.Delay, combination.Slowness,
+	} {
 		sc := oneRound(1, fault)
 		complete := play(t, raft.Full(), sc)
 		value := "fault=" + string(fault)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/combination"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
@@ -122,9 +123,9 @@ func (a Action) validateNames(system System) error {
 		}
 	}
 	return cmp.Or(
-		checkKnown("on", sim.Triggers, a.On...),
-		checkKnown("messages", sim.BlockKinds, unlessEmpty(a.Messages)...),
-		checkKnown("earlier", sim.Fates, unlessEmpty(a.Earlier)...),
+		combination.CheckKnown("on", sim.Triggers, a.On...),
+		combination.CheckKnown("messages", sim.BlockKinds, unlessEmpty(a.Messages)...),
+		combination.CheckKnown("earlier", sim.Fates, unlessEmpty(a.Earlier)...),
 	)
 }
 
@@ -134,13 +135,4 @@ func unlessEmpty[T ~string](name T) []T {
 		return nil
 	}
 	return []T{name}
-}
-
-func checkKnown[T ~string](field string, known []T, names ...T) error {
-	for _, name := range names {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("the field %q has %q, want one of %q", field, name, known)
-		}
-	}
-	return nil
 }

@@ -117,6 +117,12 @@ func (s *Sim) NoteTransfer(from, to int) {
 // SnapshotsReceived returns how many readable InstallSnapshot requests have reached a node.
 func (s *Sim) SnapshotsReceived(node int) int { return int(s.nodes[node].snapshotsReceived.Load()) }
 
+// NoteSlowdown records that a node has to wait for its slow disk or its slow service.
+func (s *Sim) NoteSlowdown(node int) { s.nodes[node].slowdowns.Add(1) }
+
+// Slowdowns returns how often a node has had to wait for its slow disk or its slow service.
+func (s *Sim) Slowdowns(node int) int { return int(s.nodes[node].slowdowns.Load()) }
+
 // CountCombination records a round of package combination.
 func (s *Sim) CountCombination(round rules.Combination) {
 	s.evidence.mu.Lock()

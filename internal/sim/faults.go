@@ -293,6 +293,7 @@ func (s *Sim) delaySaves(node int, d time.Duration) {
 	count := s.countFaultOnce()
 	s.nodes[node].storage.setOnSave(func(saves int) {
 		count()
+		s.NoteSlowdown(node)
 		s.delaySave(node, s.HashedDuration(d, node, saves))
 	})
 }

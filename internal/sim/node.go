@@ -36,6 +36,7 @@ type node struct {
 
 	snapshotsReceived atomic.Int64 // see [Sim.SnapshotsReceived]
 	failedSaves       atomic.Int64 // see [Sim.FailedSaves]
+	slowdowns         atomic.Int64 // see [Sim.Slowdowns]
 }
 
 // running returns the node's instance, or nil if it is down or still starting.
