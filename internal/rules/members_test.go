@@ -32,6 +32,19 @@ func (s *script) sendCommit(to, commit int) {
 	s.add(trace.Sent, 0, to, appendEntries(1, entry(1, 1), commit))
 }
 
+// commitUnsaved lets the leader of term 1 commit index 3, which only replicas 1 and 2 have saved.
+func (s *script) commitUnsaved() {
+	accepted := s.add(trace.Accepted, 0, -1, nil)
+	accepted.Index, accepted.Term = 3, 1
+	saves := s.saves[0]
+	accepted.Saves = saves
+	for _, follower := range []int{1, 2} {
+		s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1, 1), yes(1))
+	}
+	s.saves[0] = saves
+	s.requestUnsaved(0, 1, appendEntries(1, entry(3, 1), 3), nil)
+}
+
 // TestRulesByConfiguration begins with replicas 0, 1 and 2 of five as members. Replica 0 is leader of
 // term 1, with a vote from replica 1.
 func TestRulesByConfiguration(t *testing.T) {
@@ -177,15 +190,7 @@ func TestRulesByConfiguration(t *testing.T) {
 		}},
 		{"committed by the followers alone, before the leader applied a larger configuration", "", func(s *script) {
 			s.change(0, voters(0, 1, 2, 3))
-			accepted := s.add(trace.Accepted, 0, -1, nil)
-			accepted.Index, accepted.Term = 3, 1
-			saves := s.saves[0]
-			accepted.Saves = saves
-			for _, follower := range []int{1, 2} {
-				s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1, 1), yes(1))
-			}
-			s.saves[0] = saves
-			s.requestUnsaved(0, 1, appendEntries(1, entry(3, 1), 3), nil)
+			s.commitUnsaved()
 			s.configure(2, voters(0, 1, 2, 3), 0)
 			s.requestUnsaved(0, 2, appendEntries(1, entry(3, 1), 3), nil)
 		}},
@@ -193,15 +198,7 @@ func TestRulesByConfiguration(t *testing.T) {
 			s.change(0, voters(0, 1, 2, 3))
 			s.request(0, 1, appendEntries(1, Entry{}, 0, 1, 1), yes(1))
 			s.configure(2, voters(0, 1, 2, 3), 0)
-			accepted := s.add(trace.Accepted, 0, -1, nil)
-			accepted.Index, accepted.Term = 3, 1
-			saves := s.saves[0]
-			accepted.Saves = saves
-			for _, follower := range []int{1, 2} {
-				s.request(0, follower, appendEntries(1, Entry{}, 0, 1, 1, 1), yes(1))
-			}
-			s.saves[0] = saves
-			s.requestUnsaved(0, 1, appendEntries(1, entry(3, 1), 3), nil)
+			s.commitUnsaved()
 		}},
 		{"committed by another replica than the only voter", CommitQuorum, func(s *script) {
 			s.change(0, voters(0))
