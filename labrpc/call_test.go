@@ -129,6 +129,28 @@ func TestCall(t *testing.T) {
 	}
 }
 
+func TestRequestInFlightReachesNewInstance(t *testing.T) {
+	const halfway = time.Millisecond / 2
+	for name, arrange := range map[string]func(*testNetwork){
+		"restart": func(w *testNetwork) { w.After(halfway, func() { w.restart(1) }) },
+		"start": func(w *testNetwork) {
+			w.node(1).Halt()
+			w.After(halfway, func() { w.boot(1) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNetwork(t, Config{Conditions: steady}, func(w *testNetwork) {
+				old := w.server(1)
+				arrange(w)
+				_, ok, _ := w.ping(1)
+				require.True(t, ok)
+				require.Zero(t, old.pinged())
+				require.Equal(t, 1, w.server(1).pinged())
+			})
+		})
+	}
+}
+
 func TestHeldRequestAfterRestart(t *testing.T) {
 	tests := []struct {
 		name    string
