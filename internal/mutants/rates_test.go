@@ -62,7 +62,7 @@ func TestRates(t *testing.T) {
 			require.NoError(t, p.err)
 			for _, form := range p.forms() {
 				t.Run(constructors[form.needs], func(t *testing.T) {
-					caught := measureRate(t, binary, form, cmp.Or(*scenariosFlag, p.scenario))
+					caught := measureRate(t, binary, form, cmp.Or(*scenariosFlag, p.scenario), isCatch)
 					recorded.check(t, form, caught)
 				})
 			}
@@ -71,7 +71,7 @@ func TestRates(t *testing.T) {
 }
 
 // measureRate returns in how many trials the scenarios catch a bug with their default numbers of seeds.
-func measureRate(t *testing.T, binary string, p *patch, scenarios string) (caught int) {
+func measureRate(t *testing.T, binary string, p *patch, scenarios string, catches func(results.Run) bool) (caught int) {
 	var runs int
 	var cpu time.Duration
 	for trial := range trials {
@@ -80,7 +80,7 @@ func measureRate(t *testing.T, binary string, p *patch, scenarios string) (caugh
 		require.NotEmpty(t, r.Runs, "no scenario ran for %q", scenarios)
 		runs += len(r.Runs)
 		cpu += took
-		if slices.ContainsFunc(r.Runs, isCatch) {
+		if slices.ContainsFunc(r.Runs, catches) {
 			caught++
 		}
 	}

@@ -42,7 +42,7 @@ func TestPatchesInServer(t *testing.T) {
 		t.Run(c.patch, func(t *testing.T) {
 			artifacts := t.ArtifactDir()
 			command := exec.Command(binary, "-test.run=^TestServer$//^"+c.scenario+"$", "-raft.artifacts="+artifacts,
-				fmt.Sprint("-raft.seed=", *seedFlag), fmt.Sprint("-raft.seeds=", *seedsFlag))
+				fmt.Sprint("-raft.seed=", *seedFlag), fmt.Sprint("-raft.seeds=", *seedsFlag), "-test.failfast")
 			command.Dir = serverDir
 			command.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" '-overlay="+overlayOf(t, c.patch)+"'")
 			output, _ := command.CombinedOutput()
@@ -54,7 +54,7 @@ func TestPatchesInServer(t *testing.T) {
 			}
 			var found []rules.Property
 			for _, run := range r.Runs {
-				if run.Failure != nil {
+				if isCatch(run) {
 					t.Logf("seed %d: %v", run.Seed, run.Failure)
 					found = append(found, run.Failure.Property)
 				}

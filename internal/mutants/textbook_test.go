@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -91,8 +93,33 @@ func TestTextbookBugs(t *testing.T) {
 }
 
 func testTextbookBug(t *testing.T, binary string, p *patch) {
-	caught := measureRate(t, binary, p, p.scenario)
+	caught := measureRate(t, binary, p, p.scenario, func(run results.Run) bool {
+		counts := isTextbookCatch(run, p.property)
+		if run.Failure != nil && !counts {
+			t.Logf("%s, seed %d does not count: %v", run.Name(), run.Seed, run.Failure)
+		}
+		return counts
+	})
 	if caught < trials-maxMisses {
 		t.Errorf("%s catches the bug in only %d of %d default runs: %s", p.scenario, caught, trials, p.what)
+	}
+}
+
+// isTextbookCatch reports whether a run has caught a bug whose header names a property. Another form of the reference
+// may violate another property first, but a safety bug must still be reported as a violation of safety.
+func isTextbookCatch(run results.Run, named rules.Property) bool {
+	if !isCatch(run) {
+		return false
+	}
+	class := run.Failure.Property.Class()
+	return class == rules.Safety || class == rules.Liveness && named.Class() == rules.Liveness
+}
+
+func TestSafetyBugNeedsSafetyViolation(t *testing.T) {
+	violating := func(p rules.Property) results.Run { return results.Run{Failure: &rules.Failure{Property: p}} }
+	require.True(t, isTextbookCatch(violating(rules.ElectionSafety), rules.OneVote))
+	require.True(t, isTextbookCatch(violating(rules.CommitLiveness), rules.Progress))
+	for _, p := range []rules.Property{rules.Progress, rules.Efficiency, rules.ContractStuck, rules.Harness} {
+		require.False(t, isTextbookCatch(violating(p), rules.OneVote), p)
 	}
 }

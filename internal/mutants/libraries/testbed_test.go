@@ -211,7 +211,7 @@ func (b *testbed) isCausedBy(t *testing.T, job trials.Job, trial trials.Trial, i
 		part.Trials = job.Trials[first : last+1]
 		i := last - first
 		mutated := b.runProcess(t, part, []int{id})
-		if len(mutated) <= i || !mutated[i].Run.Failed() {
+		if len(mutated) <= i || !mutated[i].Run.Failed() || mutated[i].Run.IsInconclusive() {
 			return false
 		}
 
