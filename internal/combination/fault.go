@@ -242,8 +242,12 @@ func (r *round) slowDown(targets []int) {
 	}
 	r.c.Write(r.few())
 
+	isUnaffected := func(i int) bool { return r.c.Slowdowns(i) == before[i] }
+	if r.want.Duty == Quorum { // Its probe would heal the fault before it has had an effect.
+		r.c.Until(r.c.Heartbeat(), func() bool { return !slices.ContainsFunc(targets, isUnaffected) })
+	}
 	r.confirmLater(func() {
-		hit := slices.DeleteFunc(targets, func(i int) bool { return r.c.Slowdowns(i) == before[i] })
+		hit := slices.DeleteFunc(targets, isUnaffected)
 		if len(hit) > 0 {
 			r.recordFault(hit...)
 		}
