@@ -39,6 +39,11 @@ type Env struct {
 	// It takes the arguments of fmt.Printf, is safe for concurrent use and is never
 	// nil.
 	Logf func(format string, args ...any)
+	// Warnf reports a performance warning, for waste that only the implementation
+	// can see. The run continues, and fails only with [Options.Efficient]. Warnf is
+	// safe for concurrent use. It is nil if the replica runs inside a service or in
+	// a process of its own.
+	Warnf func(format string, args ...any)
 }
 
 // Implementation describes a Raft to the suites.

@@ -24,14 +24,15 @@
 // # The library's own guarantees
 //
 // The suites check only what holds for every Raft. The library guarantees more: it keeps its
-// configured limits and timers, probes a follower with one message at a time, and sets MustSync
-// only if needed. A wrapper around RawNode (internal/monitor) compares each Ready with these
-// guarantees, and fails the run with a panic that names the broken one. An adapter for another
-// library works without such a monitor.
+// configured limits and timers, and probes a follower with one message at a time. A wrapper
+// around RawNode (internal/monitor) compares each Ready with the documented API, and fails the
+// run with a panic that names the broken guarantee. An adapter for another library works without
+// such a monitor.
 //
-// The monitor describes version 3.7.0. A fork that changes this behavior on purpose, for example
-// by batching messages differently, can be a correct Raft and still fail. Set the environment
-// variable RAFTCHECK_NO_ETCD_MONITOR=1 to test it with the suites alone.
+// The monitor also knows optimizations of version 3.7.0, such as its rejection hints. A missing
+// one is a performance warning, which fails a run only while [raftiface.Options.Efficient] is
+// set, as it is by default. For a fork that changes the documented API, the environment variable
+// RAFTCHECK_NO_ETCD_MONITOR=1 turns the monitor off.
 //
 // # How the adapter implements raftiface
 //

@@ -22,6 +22,7 @@ type Raft struct {
 	queue   *queue // to the apply channel
 	config  *raft.Config
 	options options
+	warnf   func(format string, args ...any)
 
 	mu     sync.Mutex // guards the fields below; never held while waiting
 	node   *monitor.Node
@@ -54,8 +55,12 @@ func newRaft(env raftiface.Env, v variant) (*Raft, error) {
 	if err != nil {
 		return nil, err
 	}
+	warnf := env.Warnf
+	if warnf == nil {
+		warnf = env.Logf
+	}
 	config := configure(env, v, disk.log)
-	node, err := monitor.NewNode(*config)
+	node, err := monitor.NewNode(*config, warnf)
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +69,7 @@ func newRaft(env raftiface.Env, v variant) (*Raft, error) {
 		killed:      make(chan struct{}),
 		queue:       newQueue(env.ApplyCh),
 		config:      config,
+		warnf:       warnf,
 		node:        node,
 		disk:        disk,
 		options:     chooseOptions(env.Chooser, config),

@@ -114,7 +114,7 @@ func (r *Raft) startFrom(s *raftpb.Snapshot) {
 	r.disk.save(installs)
 	r.apply(installs)
 	r.batches = nil
-	node, err := monitor.NewNode(*r.config)
+	node, err := monitor.NewNode(*r.config, r.warnf)
 	must(err)
 	r.node = node
 }

@@ -94,6 +94,7 @@ func (c *Cluster) makeRaft(in *sim.Instance, applyCh chan raftiface.ApplyMsg) (r
 		Rand:      in.Rand(),
 		Chooser:   in.Choose,
 		Logf:      in.Logf,
+		Warnf:     in.Warnf,
 	}
 
 	var err error

@@ -31,6 +31,12 @@ func (s *Sim) WarnSlow(facts []string) {
 	s.warn(s.explainSizes(rules.Failure{Property: rules.RecoveryTime, At: s.Now(), What: facts}))
 }
 
+// Warnf implements [raftiface.Env.Warnf].
+func (in *Instance) Warnf(format string, args ...any) {
+	what := fmt.Sprintf("replica %d reports: %s", in.Node, fmt.Sprintf(format, args...))
+	in.sim.warn(in.sim.Failure(rules.Efficiency, what))
+}
+
 func (s *Sim) warn(f rules.Failure) {
 	f.UnderBallast = f.Property != rules.Efficiency && s.system.CanPad && s.sizes.ballast.Load() > 0
 	s.observer.Warn(s.downgradeIfChanged(f))

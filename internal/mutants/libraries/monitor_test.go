@@ -13,7 +13,7 @@ import (
 // brokenGuarantees are bugs of etcd-io/raft for its adapter's monitor. Each name is a pattern for the expected message.
 var brokenGuarantees = []textbookBug{
 	{
-		"MustSync is set exactly", "agreement/.*", "rawnode.go",
+		"MustSync is set only", "agreement/.*", "rawnode.go",
 		"entsnum != 0", "SWAP(OLD, true)",
 	},
 	{
@@ -61,11 +61,11 @@ var brokenGuarantees = []textbookBug{
 		"l.commitTo(min(committed, lastnewi))", "if !BUG { OLD }",
 	},
 	{
-		"ignores candidates", "election/.*", "raft.go",
+		"supports no candidate", "election/.*", "raft.go",
 		"!force && inLease", "SWAP(OLD, false)",
 	},
 	{
-		"waits for ElectionTick", "election/.*", "raft.go",
+		"waits for ElectionTick|restarts the timeout", "election/.*", "raft.go",
 		"r.electionTimeout + globalRand", "SWAP(r.electionTimeout, 15) + globalRand",
 	},
 	{
@@ -95,10 +95,10 @@ func TestEtcdMonitor(t *testing.T) {
 	b := buildWith(t, etcd, brokenGuarantees)
 	for id, bug := range brokenGuarantees {
 		t.Run(bug.name, func(t *testing.T) {
-			job := trials.Job{Form: b.forms[0], Trials: bug.trials(t, firstSeeds[0]), MayBeSlow: true}
+			job := trials.Job{Form: b.forms[0], Trials: bug.trials(t, firstSeeds[0])}
 			for _, outcome := range b.run(t, job, id) {
 				if outcome.Run.Failed() {
-					require.Regexp(t, "guarantee that .*("+bug.name+")", strings.Join(outcome.Run.Failure.What, "\n"))
+					require.Regexp(t, "the library .*("+bug.name+")", strings.Join(outcome.Run.Failure.What, "\n"))
 					return
 				}
 			}

@@ -8,6 +8,7 @@ import (
 // timers count ticks. The library's election timer is between eligible and quiet, because it also restarts when it
 // expires on a node that may not campaign.
 type timers struct {
+	unheard   int // since the node started or heard a leader
 	quiet     int // since the node heard a leader, voted, campaigned or changed its role or term
 	eligible  int // the latest of those ticks during which it could have campaigned
 	heartbeat int // since the leader's last periodic heartbeat
@@ -26,10 +27,12 @@ func (n *Node) checkRole(t *transition) {
 			"a node follows the leader that it hears")
 	case t.got(raftpb.MsgForgetLeader) && n.config.ReadOnlyOption != raft.ReadOnlyLeaseBased:
 		n.require(lead == raft.None, "ForgetLeader leaves a follower without a leader")
-	case !t.keepsTerm() || t.after.RaftState != t.before.RaftState:
-		n.require(lead == raft.None, "a node in a new role or term knows no leader until it hears one")
+	case !t.keepsTerm():
+		n.require(lead == raft.None, "a node in a new term knows no leader until it hears one")
+	case t.after.RaftState != t.before.RaftState:
+		n.expect(lead == raft.None, "a node that campaigns or steps down forgets the leader")
 	default:
-		n.require(lead == t.before.Lead, "a follower remembers its leader")
+		n.expect(lead == t.before.Lead, "a follower remembers its leader")
 	}
 
 	if t.after.RaftState == raft.StateCandidate {
@@ -46,23 +49,23 @@ func (n *Node) checkVoter(t *transition) {
 	reply := t.reply(raftpb.MsgVoteResp, raftpb.MsgPreVoteResp)
 	if m.GetType() == raftpb.MsgPreVote {
 		n.require(t.keepsTerm() && t.before.GetVote() == t.after.GetVote(), "a pre-vote changes neither term nor vote")
-		n.require(!t.isStale() || reply.GetReject(), "a pre-vote request of an earlier term is rejected")
+		n.expect(!t.isStale() || reply.GetReject(), "a pre-vote request of an earlier term is rejected")
 	}
 	if !t.got(raftpb.MsgVote, raftpb.MsgPreVote) {
 		return
 	}
 
 	isNewTerm := m.GetTerm() > t.before.GetTerm()
-	isTransfer := len(m.GetContext()) > 0
-	if n.config.CheckQuorum && t.before.Lead != raft.None && isNewTerm && !isTransfer {
-		if t.before.leads() || n.timers.quiet < n.config.ElectionTick {
-			n.require(reply == nil && t.keepsTerm(), "with CheckQuorum, a node with a live leader ignores candidates")
+	if n.config.CheckQuorum && t.before.Lead != raft.None && isNewTerm && !isTransfer(m) {
+		if t.before.leads() || n.timers.unheard < n.config.ElectionTick {
+			n.require((reply == nil || reply.GetReject()) && t.keepsTerm(),
+				"with CheckQuorum, a node with a live leader supports no candidate")
 		}
 		if n.timers.eligible < n.config.ElectionTick {
 			return
 		}
 	}
-	n.require(reply != nil, "a node without a live leader answers candidates")
+	n.expect(reply != nil, "a node without a live leader answers candidates")
 
 	lastTerm := n.log.at(t.before.lastIndex).term
 	isUpToDate := m.GetLogTerm() > lastTerm || m.GetLogTerm() == lastTerm && m.GetIndex() >= t.before.lastIndex
@@ -70,6 +73,11 @@ func (n *Node) checkVoter(t *transition) {
 	if isUpToDate && (isNewTerm || isUndecided || t.before.GetVote() == m.GetFrom()) {
 		n.require(!reply.GetReject(), "an up-to-date candidate gets a vote that is free or already its own")
 	}
+}
+
+// isTransfer reports whether a vote request belongs to a leadership transfer. The marker is part of the wire format.
+func isTransfer(request *raftpb.Message) bool {
+	return string(request.GetContext()) == "CampaignTransfer"
 }
 
 // checkCampaign checks when a node starts an election.
@@ -80,12 +88,14 @@ func (n *Node) checkCampaign(t *transition) {
 
 	switch {
 	case t.isTick:
+		n.timers.unheard++
 		n.timers.quiet++
 		n.timers.eligible++
-		n.require(n.timers.eligible <= 2*n.config.ElectionTick, "a voter campaigns within twice ElectionTick")
+		n.expect(n.timers.eligible <= 2*n.config.ElectionTick, "a voter campaigns within twice ElectionTick")
 		if campaigns {
 			n.require(isEligible, "only a voter that has applied all committed membership changes campaigns")
-			n.require(n.timers.quiet >= n.config.ElectionTick, "a node waits for ElectionTick before it campaigns")
+			n.require(n.timers.unheard >= n.config.ElectionTick, "a node waits for ElectionTick before it campaigns")
+			n.expect(n.timers.quiet >= n.config.ElectionTick, "a vote, a new role or a new term restarts the timeout")
 			n.require(t.keepsTerm() == n.config.PreVote, "a timeout starts a pre-vote exactly if PreVote is set")
 		}
 	case t.got(raftpb.MsgTimeoutNow) && t.before.RaftState == raft.StateFollower:
@@ -94,13 +104,16 @@ func (n *Node) checkCampaign(t *transition) {
 	}
 	for _, m := range t.sent {
 		if m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote {
-			n.require((len(m.GetContext()) > 0) == t.got(raftpb.MsgTimeoutNow),
+			n.require(isTransfer(m) == t.got(raftpb.MsgTimeoutNow),
 				"exactly the vote requests of a leadership transfer override a live leader")
 		}
 	}
 
 	if campaigns {
 		clear(n.votes)
+	}
+	if t.heardLeader() {
+		n.timers.unheard = 0
 	}
 	vote := t.reply(raftpb.MsgVoteResp)
 	if campaigns || hasNewRole || !t.keepsTerm() || t.heardLeader() || vote != nil && !vote.GetReject() {
@@ -134,7 +147,7 @@ func (n *Node) checkDefeat(t *transition) {
 		}
 		hasLost = hasLost || rejections > 0 && 2*rejections >= len(voters)
 	}
-	n.require((t.after.RaftState == raft.StateFollower) == hasLost,
+	n.expect((t.after.RaftState == raft.StateFollower) == hasLost,
 		"a candidate becomes a follower exactly if too many voters reject it")
 }
 
@@ -159,7 +172,7 @@ func (n *Node) checkLeaderTimers(t *transition) {
 	}
 	if t.before.LeadTransferee != raft.None {
 		n.timers.transfer++
-		n.require((t.after.LeadTransferee == raft.None) == (n.timers.transfer == n.config.ElectionTick),
+		n.expect((t.after.LeadTransferee == raft.None) == (n.timers.transfer == n.config.ElectionTick),
 			"a leadership transfer is abandoned after ElectionTick")
 	}
 }
@@ -171,7 +184,7 @@ func (n *Node) checkTransfer(t *transition) {
 		n.timers.transfer = 0
 	}
 	if t.changes == 1 && t.keepsLeading() && t.after.isVoter(t.before.LeadTransferee) {
-		n.require(target == t.before.LeadTransferee, "a leadership transfer survives a change of other members")
+		n.expect(target == t.before.LeadTransferee, "a leadership transfer survives a change of other members")
 	}
 	if target == raft.None {
 		n.require(!t.sends(raftpb.MsgTimeoutNow), "only a leadership transfer sends MsgTimeoutNow")

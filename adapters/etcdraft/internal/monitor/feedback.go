@@ -16,10 +16,10 @@ func (n *Node) checkFeedback(t *transition, before, after *member) {
 
 	case t.got(raftpb.MsgHeartbeatResp) && before.State != tracker.StateSnapshot:
 		mayLag := before.Match < t.before.lastIndex || before.State == tracker.StateProbe
-		n.require(t.replicates() == mayLag, "a heartbeat reply resumes replication exactly if the follower may lag")
+		n.expect(t.replicates() == mayLag, "a heartbeat reply resumes replication exactly if the follower may lag")
 
 	case t.got(raftpb.MsgUnreachable) && before.State == tracker.StateReplicate:
-		n.require(after.State == tracker.StateProbe && after.Next == after.Match+1,
+		n.expect(after.State == tracker.StateProbe && after.Next == after.Match+1,
 			"ReportUnreachable makes the leader probe after the last acknowledged entry")
 
 	case t.got(raftpb.MsgSnapStatus) && before.State == tracker.StateSnapshot:
@@ -27,11 +27,12 @@ func (n *Node) checkFeedback(t *transition, before, after *member) {
 		if !t.input.GetReject() {
 			has = max(has, before.PendingSnapshot)
 		}
-		n.require(after.State == tracker.StateProbe && after.Next == has+1 && after.isPaused(),
-			"after ReportSnapshot, the leader waits for a reply and then probes after what the follower has")
+		n.require(after.State == tracker.StateProbe && after.Next == has+1,
+			"after ReportSnapshot, the leader probes after what the follower has")
+		n.expect(after.isPaused(), "the probe after a snapshot waits for a reply")
 
 	case t.got(raftpb.MsgUnreachable, raftpb.MsgSnapStatus):
-		n.require(*before == *after, "a report that does not apply to the follower's state is ignored")
+		n.expect(*before == *after, "a report that does not apply to the follower's state is ignored")
 	}
 }
 
@@ -40,7 +41,7 @@ func (t *transition) replicates() bool { return t.reply(raftpb.MsgApp, raftpb.Ms
 
 func (n *Node) checkRejection(t *transition, before, after *member) {
 	if before.State == tracker.StateSnapshot {
-		n.require(after.State == tracker.StateSnapshot, "a rejection does not cancel a snapshot in flight")
+		n.expect(after.State == tracker.StateSnapshot, "a rejection does not cancel a snapshot in flight")
 		return
 	}
 
@@ -56,9 +57,9 @@ func (n *Node) checkRejection(t *transition, before, after *member) {
 		probe = max(probe, hint)
 	}
 
-	n.require(t.replicates() == isCurrent, "a leader retries after a rejection exactly if that is not outdated")
+	n.expect(t.replicates() == isCurrent, "a leader retries after a rejection exactly if that is not outdated")
 	if isCurrent && !n.isCompacted(probe+1) {
-		n.require(after.State == tracker.StateProbe && after.Next == probe+1,
+		n.expect(after.State == tracker.StateProbe && after.Next == probe+1,
 			"after a rejection, the leader probes the last entry that can match")
 	}
 }
@@ -67,13 +68,14 @@ func (n *Node) checkAcknowledgement(t *transition, before, after *member) {
 	index := t.input.GetIndex()
 	endsProbe := index == before.Match && before.State == tracker.StateProbe
 	if index <= before.Match && !endsProbe {
-		n.require(!t.replicates() && before.State == after.State, "an outdated acknowledgement is ignored")
+		n.expect(!t.replicates() && before.State == after.State, "an outdated acknowledgement is ignored")
 		return
 	}
 	if n.isCompacted(index + 1) {
 		return
 	}
-	n.require(after.State == tracker.StateReplicate, "an acknowledgement within the log starts optimistic replication")
+	n.require(after.State != tracker.StateSnapshot, "an acknowledgement within the log ends StateSnapshot")
+	n.expect(after.State == tracker.StateReplicate, "an acknowledgement within the log starts optimistic replication")
 
 	told := n.followers[after.id].commit
 	commit := t.after.GetCommit()
@@ -81,9 +83,9 @@ func (n *Node) checkAcknowledgement(t *transition, before, after *member) {
 		return
 	}
 	if *told < min(commit, before.Next-1) {
-		n.require(t.replicates(), "a follower that has missed a commit learns of it with its next acknowledgement")
+		n.expect(t.replicates(), "a follower that has missed a commit learns of it with its next acknowledgement")
 	}
 	if reply := t.reply(raftpb.MsgApp); reply != nil && *told == commit {
-		n.require(len(reply.GetEntries()) > 0, "an acknowledgement causes no message without news")
+		n.expect(len(reply.GetEntries()) > 0, "an acknowledgement causes no message without news")
 	}
 }

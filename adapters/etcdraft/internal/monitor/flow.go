@@ -38,15 +38,13 @@ func (n *Node) checkReplication(t *transition) {
 		after := &t.after.members[i]
 		before := t.before.member(after.id)
 		n.require(after.Match < after.Next, "Progress.Match is less than Progress.Next")
-		n.require(after.State == tracker.StateSnapshot || after.PendingSnapshot == 0,
-			"Progress.PendingSnapshot is set only in StateSnapshot")
 		switch {
 		case after.id == n.config.ID:
 			n.require(after.RecentActive, "a leader counts itself as active")
 		case t.changes > 1 && after.Match == 0: // The peer may have been removed and added again.
 			n.followers[after.id] = new(follower)
 		case before == nil || !t.before.leads():
-			n.require(t.sentTo(after.id, raftpb.MsgApp, raftpb.MsgSnap) != nil, "a new follower is probed at once")
+			n.expect(t.sentTo(after.id, raftpb.MsgApp, raftpb.MsgSnap) != nil, "a new follower is probed at once")
 			n.followers[after.id] = new(follower)
 		default:
 			n.checkFlow(t, before, after)
@@ -80,18 +78,18 @@ func (n *Node) checkFlow(t *transition, before, after *member) {
 
 	hasNews := t.after.lastIndex > t.before.lastIndex || t.after.GetCommit() > t.before.GetCommit()
 	if hasNews && !after.isPaused() && !n.isCompacted(after.Next) {
-		n.require(t.sentTo(after.id, raftpb.MsgApp) != nil, "new entries and commits are sent at once")
+		n.expect(t.sentTo(after.id, raftpb.MsgApp) != nil, "new entries and commits are sent at once")
 	}
 	if after.State != tracker.StateReplicate {
 		return
 	}
 	if f.isFull(&n.config) {
-		n.require(after.isPaused() || t.sentTo(after.id, raftpb.MsgApp) == nil, "a full window pauses replication")
+		n.expect(after.isPaused() || t.sentTo(after.id, raftpb.MsgApp) == nil, "a full window pauses replication")
 		return
 	}
-	n.require(!after.isPaused(), "replication pauses only if the window is full")
+	n.expect(!after.isPaused(), "replication pauses only if the window is full")
 	if after.Match > before.Match {
-		n.require(after.Next > t.after.lastIndex, "an acknowledgement lets the leader fill its window")
+		n.expect(after.Next > t.after.lastIndex, "an acknowledgement lets the leader fill its window")
 	}
 }
 
@@ -103,7 +101,7 @@ func (n *Node) checkSent(m *raftpb.Message, before, after *member) {
 		f.commit = m.Commit
 	case raftpb.MsgSnap:
 		index := m.GetSnapshot().GetMetadata().GetIndex()
-		n.require(after.RecentActive && n.isCompacted(after.Match+1), "only an active, lagging peer gets a snapshot")
+		n.expect(after.RecentActive && n.isCompacted(after.Match+1), "only an active, lagging peer gets a snapshot")
 		n.require(before.State != tracker.StateSnapshot, "only one snapshot is in flight")
 		n.require(after.State == tracker.StateSnapshot && after.PendingSnapshot == index && after.Next == index+1,
 			"a snapshot in flight is recorded in the Progress")

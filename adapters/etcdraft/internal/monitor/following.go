@@ -11,14 +11,14 @@ func (n *Node) checkFollowing(t *transition) {
 	m := t.input
 	reply := t.reply(raftpb.MsgAppResp, raftpb.MsgHeartbeatResp)
 	if t.isStale() && (m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat) {
-		n.require(reply != nil || !n.config.CheckQuorum && !n.config.PreVote,
+		n.expect(reply != nil || !n.config.CheckQuorum && !n.config.PreVote,
 			"with CheckQuorum or PreVote, an old leader is told the current term")
 	}
 	if !t.heardLeader() {
 		return
 	}
 
-	n.require(reply != nil, "a follower answers each message of its leader")
+	n.expect(reply != nil, "a follower answers each message of its leader")
 	n.require(reply.GetReject() || reply.GetIndex() <= t.after.lastIndex, "acknowledged entries are in a Ready")
 	var commit uint64 // that the message proves
 	switch {
@@ -26,12 +26,12 @@ func (n *Node) checkFollowing(t *transition) {
 		commit = m.GetCommit()
 	case m.GetType() == raftpb.MsgSnap:
 		if at := m.GetSnapshot().GetMetadata(); includes(at.GetConfState(), n.config.ID) {
-			commit = at.GetIndex()
+			n.expect(t.after.GetCommit() >= at.GetIndex(), "a snapshot advances the commit index")
 		}
 	case reply.GetReject():
 		hint := n.log.lastPossibleMatch(m.GetIndex(), m.GetLogTerm())
-		n.require(m.GetIndex() >= t.before.GetCommit(), "a follower does not reject what it has committed")
-		n.require(reply.GetRejectHint() == hint && reply.GetLogTerm() == n.log.at(hint).term,
+		n.expect(m.GetIndex() >= t.before.GetCommit(), "a follower does not reject what it has committed")
+		n.expect(reply.GetRejectHint() == hint && reply.GetLogTerm() == n.log.at(hint).term,
 			"a rejection names the last entry that can match the leader's log")
 	default:
 		commit = min(m.GetCommit(), reply.GetIndex())

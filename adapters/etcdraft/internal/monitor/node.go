@@ -1,9 +1,9 @@
 // Package monitor checks what etcd's Raft guarantees beyond the Raft protocol: its limits, its timers, its flow control
 // and the contents of a Ready. The suites cannot check these, because other correct Rafts behave differently.
 //
-// The monitor only observes. It panics at a violation, as the library does for its own invariants. The guarantees come
-// from version 3.7.0: from its comments on Config, Ready and tracker.Progress, and for details such as rejection hints
-// from its code. A correct fork may differ.
+// The monitor only observes, and has two kinds of checks. What follows from Raft or from the library's documented API
+// (Config, Node, Ready and tracker.Progress) is required: a violation panics, as the library's own invariants do. What
+// version 3.7.0 merely does to save time or traffic is expected: a difference is a performance warning.
 package monitor
 
 import (
@@ -14,8 +14,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// offVar is the environment variable that turns the checks off unless it is empty. It is for forks that behave
-// differently on purpose, and for measuring what the suites find on their own.
+// offVar is the environment variable that turns the checks off unless it is empty. It is for forks that change the
+// documented API, and for measuring what the suites find on their own.
 const offVar = "RAFTCHECK_NO_ETCD_MONITOR"
 
 // A Node is a RawNode whose outputs are checked. To let it tell which input caused an output, handle Readys until
@@ -24,6 +24,9 @@ type Node struct {
 	*raft.RawNode
 	config raft.Config // as the user gave it, without the library's defaults
 	isOff  bool
+	warnf  func(format string, args ...any)
+	failf  func(format string, args ...any) // panics, except in tests
+	warned map[string]bool                  // the optimizations that were reported as missing
 
 	next      transition // has the input since the last Ready, and the state before that input
 	log       log
@@ -35,8 +38,8 @@ type Node struct {
 	reads     map[string]int // by context, the requests that have no answer yet
 }
 
-// NewNode is like [raft.NewRawNode].
-func NewNode(config raft.Config) (*Node, error) {
+// NewNode is like [raft.NewRawNode]. The node reports performance warnings to warnf.
+func NewNode(config raft.Config, warnf func(format string, args ...any)) (*Node, error) {
 	raw, err := raft.NewRawNode(new(config))
 	if err != nil {
 		return nil, err
@@ -50,6 +53,9 @@ func NewNode(config raft.Config) (*Node, error) {
 		RawNode:   raw,
 		config:    config,
 		isOff:     os.Getenv(offVar) != "",
+		warnf:     warnf,
+		failf:     func(format string, args ...any) { panic(fmt.Sprintf(format, args...)) },
+		warned:    map[string]bool{},
 		log:       log,
 		votes:     map[uint64]bool{},
 		followers: map[uint64]*follower{},
@@ -147,7 +153,11 @@ func (n *Node) check(ready raft.Ready, hasReady bool) {
 	t := &n.next
 	t.after = n.state()
 	t.sent = n.outgoing(ready)
+	n.checkTransition(t, ready, hasReady)
+	n.next = transition{before: t.after}
+}
 
+func (n *Node) checkTransition(t *transition, ready raft.Ready, hasReady bool) {
 	n.checkStates(t, ready)
 	n.checkStorageWork(t, ready, hasReady)
 	n.checkRole(t)
@@ -160,13 +170,22 @@ func (n *Node) check(ready raft.Ready, hasReady bool) {
 	n.checkReplication(t)
 	n.checkProposal(t)
 	n.checkReads(t, ready)
-	n.next = transition{before: t.after}
 }
 
 // require panics unless a guarantee holds in the current transition.
 func (n *Node) require(holds bool, guarantee string) {
 	if !holds {
-		panic(fmt.Sprintf("the library breaks its guarantee that %s\n%v\n"+
-			"If your version differs from 3.7.0 on purpose here, set %s=1", guarantee, &n.next, offVar))
+		n.failf("the library breaks its guarantee that %s\n%v\n"+
+			"If your version changes this guarantee on purpose, set %s=1", guarantee, &n.next, offVar)
 	}
+}
+
+// expect warns, once per node, if the current transition lacks an optimization. The checks after it still run, so no
+// requirement may rely on it.
+func (n *Node) expect(holds bool, optimization string) {
+	if holds || n.warned[optimization] {
+		return
+	}
+	n.warned[optimization] = true
+	n.warnf("the library may waste time or traffic. In version 3.7.0, %s\n%v", optimization, &n.next)
 }

@@ -23,7 +23,7 @@ func (n *Node) recordWrites(ready raft.Ready) {
 	if len(ready.Entries) > 0 {
 		first := ready.Entries[0]
 		n.require(first.GetIndex() > n.log.base && first.GetIndex() <= n.log.lastIndex()+1, "the log has no gaps")
-		n.require(n.log.at(first.GetIndex()).term != first.GetTerm(), "each entry is saved only once")
+		n.expect(n.log.at(first.GetIndex()).term != first.GetTerm(), "each entry is saved only once")
 		n.log.append(ready.Entries)
 	}
 }
@@ -36,8 +36,11 @@ func (n *Node) checkStates(t *transition, ready raft.Ready) {
 	voteChanged := !t.keepsTerm() || t.before.GetVote() != t.after.GetVote()
 	hardChanged := voteChanged || t.before.GetCommit() != t.after.GetCommit()
 	n.require((ready.HardState != nil) == hardChanged, "a Ready has a HardState exactly if that has changed")
-	n.require(ready.MustSync == (voteChanged || len(ready.Entries) > 0),
-		"MustSync is set exactly for a new term, vote or entry")
+	if voteChanged || len(ready.Entries) > 0 {
+		n.require(ready.MustSync, "MustSync is set for a new term, vote or entry")
+	} else if raft.IsEmptySnap(ready.Snapshot) {
+		n.expect(!ready.MustSync, "MustSync is set only if something must be durable")
+	}
 	n.require(t.after.GetCommit() >= t.before.GetCommit(), "the commit index never decreases")
 }
 
@@ -74,12 +77,12 @@ func (n *Node) checkAppendMessage(m *raftpb.Message, ready raft.Ready) {
 	hasSnapshot := m.GetSnapshot().GetMetadata().GetIndex() == ready.Snapshot.GetMetadata().GetIndex()
 	n.require(hasState && hasSnapshot && len(m.GetEntries()) == len(ready.Entries),
 		"MsgStorageAppend has the HardState, entries and snapshot of its Ready")
-	n.require(m == nil || ready.HardState != nil || len(m.GetResponses()) > 0, "MsgStorageAppend is never empty")
+	n.expect(m == nil || ready.HardState != nil || len(m.GetResponses()) > 0, "MsgStorageAppend is never empty")
 
 	for _, response := range m.GetResponses() {
 		if response.GetType() == raftpb.MsgStorageAppendResp {
 			// A response forces the append thread to sync.
-			n.require(response.GetIndex() > 0 || response.GetSnapshot() != nil, "MsgStorageAppendResp is never empty")
+			n.expect(response.GetIndex() > 0 || response.GetSnapshot() != nil, "MsgStorageAppendResp is never empty")
 			n.storage.appends++
 		}
 	}
@@ -87,7 +90,10 @@ func (n *Node) checkAppendMessage(m *raftpb.Message, ready raft.Ready) {
 
 func (n *Node) checkApplyMessage(m *raftpb.Message) {
 	entries := m.GetEntries()
-	n.require(len(entries) > 0, "MsgStorageApply is never empty")
+	n.expect(len(entries) > 0, "MsgStorageApply is never empty")
+	if len(entries) == 0 {
+		return
+	}
 
 	last := entries[len(entries)-1]
 	term, err := n.config.Storage.Term(last.GetIndex())

@@ -59,18 +59,18 @@ func (n *Node) checkReads(t *transition, ready raft.Ready) {
 
 	hasCommitted := n.log.at(t.before.GetCommit()).term == t.before.GetTerm()
 	if t.got(raftpb.MsgReadIndex) && t.keepsLeading() && hasCommitted && len(t.after.members) > 1 {
-		n.require(len(ready.ReadStates) > 0 || t.sends(raftpb.MsgHeartbeat, raftpb.MsgReadIndexResp),
+		n.expect(len(ready.ReadStates) > 0 || t.sends(raftpb.MsgHeartbeat, raftpb.MsgReadIndexResp),
 			"a read does not wait for the next periodic heartbeat")
 	}
 	if t.got(raftpb.MsgReadIndexResp) && t.input.GetFrom() == t.before.Lead && t.before.isVoter(t.before.Lead) {
-		n.require(len(ready.ReadStates) > 0, "a follower reports the answer to its read at once")
+		n.expect(len(ready.ReadStates) > 0, "a follower reports the answer to its read at once")
 	}
 }
 
 func (n *Node) finishRead(context string) {
-	n.require(n.reads[context] > 0, "each read request is answered or forwarded at most once")
+	n.expect(n.reads[context] > 0, "each read request is answered or forwarded at most once")
 	n.reads[context]--
-	if n.reads[context] == 0 {
+	if n.reads[context] <= 0 {
 		delete(n.reads, context)
 	}
 }
