@@ -15,7 +15,7 @@ import (
 
 // withSlowSaves returns the library with asynchronous saves that take longer than a round trip.
 func withSlowSaves() raftiface.Implementation {
-	chosen := map[string]string{"AsyncStorageWrites": "true", "GroupCommit": "true", "SaveLag": "10ms"}
+	chosen := map[string]string{"AsyncStorageWrites": "all", "GroupCommit": "true", "SaveLag": "10ms"}
 	impl := WithPreVote()
 	start := impl.Make
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {

@@ -12,6 +12,10 @@ import (
 func configure(env raftiface.Env, v variant, storage raft.Storage) *raft.Config {
 	c := env.Chooser
 	messageSize := raftiface.Choose[uint64](c, "MaxSizePerMsg", 512<<10, 2<<10)
+
+	// A scripted scenario runs only once by default, so most clusters have replicas of both kinds.
+	async := raftiface.Choose(c, "AsyncStorageWrites", noReplicas, allReplicas,
+		evenReplicas, evenReplicas, evenReplicas, evenReplicas, oddReplicas, oddReplicas, oddReplicas, oddReplicas)
 	return &raft.Config{
 		ID:                        nodeID(env.Me),
 		ElectionTick:              electionTicks,
@@ -21,16 +25,33 @@ func configure(env raftiface.Env, v variant, storage raft.Storage) *raft.Config 
 		CheckQuorum:               v.checked,
 		ReadOnlyOption:            v.reads,
 		StepDownOnRemoval:         true,
-		DisableProposalForwarding: true, // Start on a follower drops the command
+		DisableProposalForwarding: raftiface.Choose(c, "DisableProposalForwarding", true, false),
 		Logger:                    Logger{env.Logf},
 
-		AsyncStorageWrites:        raftiface.Choose(c, "AsyncStorageWrites", false, true),
+		AsyncStorageWrites:        async.has(env.Me),
 		MaxSizePerMsg:             messageSize,
 		MaxInflightMsgs:           raftiface.Choose(c, "MaxInflightMsgs", 512, 2, 3, 5),
 		MaxInflightBytes:          raftiface.Choose(c, "MaxInflightBytes", 0, messageSize),
 		MaxCommittedSizePerReady:  raftiface.Choose[uint64](c, "MaxCommittedSizePerReady", 0, 1, 1<<10),
 		MaxUncommittedEntriesSize: raftiface.Choose(c, "MaxUncommittedEntriesSize", 0, 8*messageSize),
 	}
+}
+
+// A replicaSet says which replicas use an option that need not be the same in the whole cluster.
+type replicaSet string
+
+const (
+	noReplicas   replicaSet = "none"
+	allReplicas  replicaSet = "all"
+	evenReplicas replicaSet = "even"
+	oddReplicas  replicaSet = "odd"
+)
+
+func (s replicaSet) has(replica int) bool {
+	if replica%2 == 0 {
+		return s == allReplicas || s == evenReplicas
+	}
+	return s == allReplicas || s == oddReplicas
 }
 
 // options are the decisions that the library leaves to its user. They never change.
@@ -46,7 +67,7 @@ type options struct {
 
 func chooseOptions(c raftiface.Chooser, config *raft.Config) options {
 	o := options{
-		changeFormat:    raftiface.Choose(c, "ConfChange", jointIfNeeded, alwaysJoint, legacyIfPossible),
+		changeFormat:    raftiface.Choose(c, "ConfChange", jointIfNeeded, alwaysJoint, explicitJoint, legacyIfPossible),
 		detectsFailures: raftiface.Choose(c, "FailureDetector", false, true),
 	}
 	if !config.AsyncStorageWrites {

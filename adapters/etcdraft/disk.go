@@ -24,6 +24,8 @@ type disk struct {
 	history   []configuration          // applied configurations since the first base
 	savedTerm int                      // the term that a restart would find
 	isDirty   bool                     // the next sync must write the persister
+
+	compactsLater bool // log may still have entries before base; see [backgroundStorage]
 }
 
 // openDisk returns the saved disk of a replica, or that of a new cluster with the given
@@ -77,7 +79,9 @@ func (d *disk) compact(index uint64, data []byte) {
 	}
 	snapshot, err := d.log.CreateSnapshot(index, d.stateAt(index), data)
 	must(err)
-	must(d.log.Compact(index))
+	if !d.compactsLater {
+		must(d.log.Compact(index))
+	}
 	d.records.drop(int(index - d.base.GetIndex()))
 	d.base, d.snapshot = snapshot.GetMetadata(), data
 	d.isDirty = true

@@ -17,8 +17,12 @@
 //   - The limits on messages and bytes in flight, on the size of a message, on the entries per
 //     apply and on uncommitted entries are either generous or tiny.
 //   - With AsyncStorageWrites, saving and applying lag behind (async.go), with or without group
-//     commit. Applying a membership change sometimes takes longer than an election.
-//   - Membership changes use ConfChangeV2, always a joint configuration, or the older ConfChange.
+//     commit. Applying a membership change sometimes takes longer than an election. In most runs
+//     only every other replica has this option, so that one run tests both ways of saving.
+//   - Membership changes use ConfChangeV2, the older ConfChange, or always a joint configuration,
+//     which either the library or the adapter leaves.
+//   - Compaction may race with the leader's reads, and a snapshot may be unavailable (storage.go).
+//   - Followers may forward requests to their leader (forward.go).
 //   - A failure detector may call ReportUnreachable and ForgetLeader (detector.go).
 //
 // # The library's own guarantees
@@ -38,14 +42,14 @@
 //
 //   - Index of Start (raft.go). The library does not return the index of a proposal.
 //     Because every call handles its Ready, the proposal is the first entry of the next
-//     one. DisableProposalForwarding keeps followers from forwarding commands.
+//     one. Followers never forward commands, because Start must drop them.
 //   - Apply order (apply.go). A leader begins its term with an empty entry. Its index is not
 //     delivered, which raftiface allows.
 //   - Members (membership.go). The initial configuration is in the storage of each replica,
 //     not in an entry of the log. A replica outside the configuration does not start
 //     elections. A configuration takes effect, and is delivered, when its entry is applied.
-//     That is after the commit. A change of several members uses a joint configuration, which
-//     the library leaves automatically (Transition Auto). StepDownOnRemoval is on.
+//     That is after the commit. A change of several members uses a joint configuration.
+//     StepDownOnRemoval is on.
 //   - Restart (disk.go). The library starts from its MemoryStorage, which the adapter fills
 //     from the Persister. It regards the index of the snapshot as the last applied one.
 //   - Persistence (disk.go, raft.go). One Save stores hard state, entries and snapshot. This

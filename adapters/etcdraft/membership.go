@@ -18,10 +18,16 @@ func (r *Raft) ChangeMembership(to raftiface.Membership) (accepted bool) {
 		return false
 	}
 	r.do(func() {
+		if !r.config.DisableProposalForwarding && !r.leads() { // The library would forward the change.
+			return
+		}
 		from := r.disk.membership()
 		changes := between(from, to)
-		if len(changes) == 0 { // The library would take this for a request to leave a joint configuration.
+		if len(changes) == 0 && from.Joint() { // The library would take this for a request to leave it.
 			return
+		}
+		if len(changes) > 0 && r.options.changeFormat == explicitJoint {
+			changes = append(changes, redundantChanges(to)...)
 		}
 
 		oldVoters := convert(from.Voters, func(replica int) byte { return byte(replica) }) // see restoreInitialVoter
@@ -34,6 +40,18 @@ func (r *Raft) ChangeMembership(to raftiface.Membership) (accepted bool) {
 	return accepted
 }
 
+// leaveJoint asks a leader in a joint configuration to leave it, unless its last attempt is still in flight. The
+// library decides whether that is safe yet. The caller holds r.mu.
+func (r *Raft) leaveJoint() {
+	r.handleReady() // The monitor needs the result of each call on its own.
+	isInFlight := int(r.leaveAttempt.GetTerm()) == r.term() && r.leaveAttempt.GetIndex() > r.applied
+	if !r.leads() || isInFlight || !r.disk.membership().Joint() {
+		return
+	}
+	_ = r.node.ProposeConfChange(&raftpb.ConfChangeV2{}) // If it is dropped, the next tick tries again.
+	r.leaveAttempt = r.handleReady()
+}
+
 func isChange(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
 
 // A changeFormat is one of the library's ways to propose a membership change.
@@ -42,7 +60,8 @@ type changeFormat string
 const (
 	jointIfNeeded    changeFormat = "Auto"
 	alwaysJoint      changeFormat = "JointImplicit"
-	legacyIfPossible changeFormat = "V1" // as the etcd server does
+	explicitJoint    changeFormat = "JointExplicit" // with redundantChanges; see [Raft.leaveJoint]
+	legacyIfPossible changeFormat = "V1"            // as the etcd server does
 )
 
 func (f changeFormat) encode(changes []*raftpb.ConfChangeSingle, context []byte) raftpb.ConfChangeI {
@@ -52,6 +71,8 @@ func (f changeFormat) encode(changes []*raftpb.ConfChangeSingle, context []byte)
 		return &raftpb.ConfChange{Type: changes[0].Type, NodeId: changes[0].NodeId, Context: context}
 	case f == alwaysJoint:
 		change.Transition = raftpb.ConfChangeTransitionJointImplicit.Enum()
+	case f == explicitJoint:
+		change.Transition = raftpb.ConfChangeTransitionJointExplicit.Enum()
 	}
 	return change
 }
@@ -82,6 +103,15 @@ func between(from, to raftiface.Membership) (changes []*raftpb.ConfChangeSingle)
 	add(raftpb.ConfChangeAddLearnerNode, to.Learners, from.Learners)
 	add(raftpb.ConfChangeRemoveNode, from.Members(), to.Members())
 	return changes
+}
+
+// redundantChanges returns changes that must have no effect on a configuration.
+func redundantChanges(m raftiface.Membership) []*raftpb.ConfChangeSingle {
+	return append(between(raftiface.Membership{}, m),
+		&raftpb.ConfChangeSingle{Type: raftpb.ConfChangeAddNode.Enum()}, // Applications cancel a change with ID 0.
+		&raftpb.ConfChangeSingle{Type: raftpb.ConfChangeUpdateNode.Enum(), NodeId: new(nodeID(m.Voters[0]))},
+		&raftpb.ConfChangeSingle{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: new(uint64(strangerID))},
+	)
 }
 
 // reconfigure applies a configuration entry and returns the message for the service. An empty

@@ -31,13 +31,15 @@ type Raft struct {
 	broken error // panic of the library
 	random *rand.Rand
 
-	applied     uint64    // index of the last entry or snapshot that was applied
-	restored    uint64    // index of the last snapshot that the library accepted; it may not be saved yet
-	writes      []write   // for the append thread; a timer is running unless it is empty
-	batches     []batch   // for the apply thread; likewise
-	stalledAt   time.Time // when the apply thread last began a stall
-	ledTerm     int       // with AsyncStorageWrites, the last term that this instance has led
-	silentTicks []int     // by peer, the ticks since its last message
+	applied      uint64        // index of the last entry or snapshot that was applied
+	restored     uint64        // index of the last snapshot that the library accepted; it may not be saved yet
+	writes       []write       // for the append thread; a timer is running unless it is empty
+	batches      []batch       // for the apply thread; likewise
+	stalledAt    time.Time     // when the apply thread last began a stall
+	ledTerm      int           // with AsyncStorageWrites, the last term that this instance has led
+	forwardedTo  uint64        // the leader, or None, at the last call of forwardNoOps
+	leaveAttempt *raftpb.Entry // what the last proposal of leaveJoint appended; may be nil
+	silentTicks  []int         // by peer, the ticks since its last message
 }
 
 var (
@@ -59,7 +61,7 @@ func newRaft(env raftiface.Env, v variant) (*Raft, error) {
 	if warnf == nil {
 		warnf = env.Logf
 	}
-	config := configure(env, v, disk.log)
+	config := configure(env, v, chooseStorage(env.Chooser, disk))
 	node, err := monitor.NewNode(*config, warnf)
 	if err != nil {
 		return nil, err
@@ -92,6 +94,9 @@ func (r *Raft) tick() {
 		case <-ticker.C:
 			r.doSafely(func() {
 				r.node.Tick()
+				if r.options.changeFormat == explicitJoint {
+					r.leaveJoint()
+				}
 				if r.options.detectsFailures {
 					r.detectFailures()
 				}
@@ -106,6 +111,10 @@ func (r *Raft) tick() {
 func (r *Raft) Start(command any) (index, term int, isLeader bool) {
 	data := encodeCommand(command)
 	r.do(func() {
+		if !r.config.DisableProposalForwarding && !r.leads() {
+			r.forwardNoOps()
+			return
+		}
 		if err := r.node.Propose(data); err != nil {
 			return // dropped, for example because the replica is not the leader
 		}
@@ -122,12 +131,12 @@ func (r *Raft) Start(command any) (index, term int, isLeader bool) {
 // would switch to the new target. The contract has neither of these, so they are not asked for.
 func (r *Raft) TransferLeadership(to int) (accepted bool) {
 	r.do(func() {
-		status := r.node.BasicStatus()
-		if status.RaftState != raft.StateLeader || status.LeadTransferee != raft.None {
+		current := r.node.BasicStatus().LeadTransferee
+		if !r.leads() || current != raft.None && current != nodeID(to) {
 			return
 		}
 		r.node.TransferLeader(nodeID(to))
-		accepted = r.node.BasicStatus().LeadTransferee != raft.None
+		accepted = r.node.BasicStatus().LeadTransferee != current
 	})
 	return accepted
 }
@@ -171,8 +180,11 @@ func (r *Raft) GetState() (term int, isLeader bool) {
 	if settled := max(r.disk.savedTerm, r.ledTerm); len(r.writes) > 0 && settled < r.term() {
 		return settled, false
 	}
-	return r.term(), r.node.BasicStatus().RaftState == raft.StateLeader
+	return r.term(), r.leads()
 }
+
+// leads reports whether the library is the leader. The caller holds r.mu.
+func (r *Raft) leads() bool { return r.node.BasicStatus().RaftState == raft.StateLeader }
 
 // term returns the current term. The caller holds r.mu.
 func (r *Raft) term() int { return int(r.node.BasicStatus().GetTerm()) }

@@ -67,9 +67,10 @@ func (r *Raft) send(m *raftpb.Message) {
 func (r *Raft) Step(message *Message) {
 	m := message.decode()
 	r.do(func() {
-		r.silentTicks[replicaOf(m.GetFrom())] = 0
-		// The library returns an error for messages that it ignores, such as a forwarded
-		// proposal.
+		if m.GetFrom() != strangerID {
+			r.silentTicks[replicaOf(m.GetFrom())] = 0
+		}
+		// The library returns an error for messages that it ignores, such as a reply from a removed replica.
 		_ = r.node.Step(m)
 	})
 }

@@ -183,6 +183,10 @@ func (n *Node) checkTransfer(t *transition) {
 	if target != t.before.LeadTransferee {
 		n.timers.transfer = 0
 	}
+	if requested := t.input.GetFrom(); t.got(raftpb.MsgTransferLeader) && t.keepsLeading() {
+		isPossible := requested != n.config.ID && t.before.isVoter(requested)
+		n.require(!isPossible || target == requested, "TransferLeader starts a transfer to any other voter")
+	}
 	if t.changes == 1 && t.keepsLeading() && t.after.isVoter(t.before.LeadTransferee) {
 		n.expect(target == t.before.LeadTransferee, "a leadership transfer survives a change of other members")
 	}
@@ -197,6 +201,8 @@ func (n *Node) checkTransfer(t *transition) {
 	isNew := target != t.before.LeadTransferee
 	if after.Match < t.after.lastIndex {
 		n.require(!t.sends(raftpb.MsgTimeoutNow), "MsgTimeoutNow waits until its target has the whole log")
+		n.expect(!isNew || before.isPaused() || n.isCompacted(after.Next) || t.replicates(),
+			"a transfer to a lagging target resumes replication at once")
 	} else if isNew || after.Match > before.Match {
 		n.require(t.sentTo(target, raftpb.MsgTimeoutNow) != nil, "a target with the whole log gets MsgTimeoutNow")
 	}

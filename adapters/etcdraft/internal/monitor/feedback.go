@@ -16,7 +16,8 @@ func (n *Node) checkFeedback(t *transition, before, after *member) {
 
 	case t.got(raftpb.MsgHeartbeatResp) && before.State != tracker.StateSnapshot:
 		mayLag := before.Match < t.before.lastIndex || before.State == tracker.StateProbe
-		n.expect(t.replicates() == mayLag, "a heartbeat reply resumes replication exactly if the follower may lag")
+		n.expect(t.replicates() == mayLag || n.isCompacted(after.Next),
+			"a heartbeat reply resumes replication exactly if the follower may lag")
 
 	case t.got(raftpb.MsgUnreachable) && before.State == tracker.StateReplicate:
 		n.expect(after.State == tracker.StateProbe && after.Next == after.Match+1,
@@ -57,7 +58,8 @@ func (n *Node) checkRejection(t *transition, before, after *member) {
 		probe = max(probe, hint)
 	}
 
-	n.expect(t.replicates() == isCurrent, "a leader retries after a rejection exactly if that is not outdated")
+	n.expect(t.replicates() == isCurrent || n.isCompacted(after.Next),
+		"a leader retries after a rejection exactly if that is not outdated")
 	if isCurrent && !n.isCompacted(probe+1) {
 		n.expect(after.State == tracker.StateProbe && after.Next == probe+1,
 			"after a rejection, the leader probes the last entry that can match")

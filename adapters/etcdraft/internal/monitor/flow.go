@@ -44,7 +44,8 @@ func (n *Node) checkReplication(t *transition) {
 		case t.changes > 1 && after.Match == 0: // The peer may have been removed and added again.
 			n.followers[after.id] = new(follower)
 		case before == nil || !t.before.leads():
-			n.expect(t.sentTo(after.id, raftpb.MsgApp, raftpb.MsgSnap) != nil, "a new follower is probed at once")
+			n.expect(t.sentTo(after.id, raftpb.MsgApp, raftpb.MsgSnap) != nil || n.isCompacted(after.Next),
+				"a new follower is probed at once")
 			n.followers[after.id] = new(follower)
 		default:
 			n.checkFlow(t, before, after)
@@ -72,7 +73,7 @@ func (n *Node) checkFlow(t *transition, before, after *member) {
 
 	for _, m := range t.sent {
 		if m.GetTo() == after.id {
-			n.checkSent(m, before, after)
+			n.checkSent(t, m, before, after)
 		}
 	}
 
@@ -88,13 +89,13 @@ func (n *Node) checkFlow(t *transition, before, after *member) {
 		return
 	}
 	n.expect(!after.isPaused(), "replication pauses only if the window is full")
-	if after.Match > before.Match {
+	if after.Match > before.Match && !n.isCompacted(after.Next) {
 		n.expect(after.Next > t.after.lastIndex, "an acknowledgement lets the leader fill its window")
 	}
 }
 
 // checkSent checks and records one message to a peer.
-func (n *Node) checkSent(m *raftpb.Message, before, after *member) {
+func (n *Node) checkSent(t *transition, m *raftpb.Message, before, after *member) {
 	f := n.followers[after.id]
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat:
@@ -102,7 +103,7 @@ func (n *Node) checkSent(m *raftpb.Message, before, after *member) {
 	case raftpb.MsgSnap:
 		index := m.GetSnapshot().GetMetadata().GetIndex()
 		n.expect(after.RecentActive && n.isCompacted(after.Match+1), "only an active, lagging peer gets a snapshot")
-		n.require(before.State != tracker.StateSnapshot, "only one snapshot is in flight")
+		n.require(before.State != tracker.StateSnapshot || after.Match > before.Match, "only one snapshot is in flight")
 		n.require(after.State == tracker.StateSnapshot && after.PendingSnapshot == index && after.Next == index+1,
 			"a snapshot in flight is recorded in the Progress")
 	case raftpb.MsgApp:
@@ -110,15 +111,18 @@ func (n *Node) checkSent(m *raftpb.Message, before, after *member) {
 			"a snapshot in flight pauses replication")
 		f.commit = m.Commit
 		if len(m.GetEntries()) > 0 {
-			n.checkEntries(m, after)
+			n.checkEntries(t, m, after)
 		}
 	}
 }
 
-func (n *Node) checkEntries(m *raftpb.Message, to *member) {
+func (n *Node) checkEntries(t *transition, m *raftpb.Message, to *member) {
 	entries := m.GetEntries()
 	lastIndex := m.GetIndex() + uint64(len(entries))
-	n.require(len(entries) == 1 || encodedSize(entries) <= n.config.MaxSizePerMsg, "MaxSizePerMsg limits a message")
+	encoded := encodedSize(entries)
+	n.require(len(entries) == 1 || encoded <= n.config.MaxSizePerMsg, "MaxSizePerMsg limits a message")
+	n.expect(lastIndex >= t.before.lastIndex || encoded+n.log.at(lastIndex+1).size > n.config.MaxSizePerMsg,
+		"a message has as many entries as MaxSizePerMsg allows")
 
 	f := n.followers[to.id]
 	switch to.State {

@@ -18,6 +18,7 @@ type log struct {
 // A summary describes a log up to one entry.
 type summary struct {
 	term       uint64
+	size       uint64 // of this entry when it is encoded
 	bytes      uint64 // the total payload since the base
 	lastChange uint64 // index of the last membership change since the base, or 0
 }
@@ -28,10 +29,11 @@ func logAfter(snapshot *raftpb.Snapshot) log {
 }
 
 func readLog(storage raft.Storage) (log, error) {
-	snapshot, snapshotErr := storage.Snapshot()
+	first, firstErr := storage.FirstIndex()
+	term, termErr := storage.Term(first - 1)
 	last, lastErr := storage.LastIndex()
-	l := logAfter(snapshot)
-	if err := errors.Join(snapshotErr, lastErr); err != nil || last == l.base {
+	l := log{base: first - 1, entries: []summary{{term: term}}}
+	if err := errors.Join(firstErr, termErr, lastErr); err != nil || last == l.base {
 		return l, err
 	}
 
@@ -55,6 +57,7 @@ func (l *log) append(entries []*raftpb.Entry) {
 	for _, e := range entries {
 		s := l.at(e.GetIndex() - 1)
 		s.term = e.GetTerm()
+		s.size = uint64(proto.Size(e))
 		s.bytes += uint64(len(e.GetData()))
 		if e.GetType() != raftpb.EntryNormal {
 			s.lastChange = e.GetIndex()

@@ -124,7 +124,11 @@ func (n *Node) ReportSnapshot(id uint64, status raft.SnapshotStatus) {
 // ApplyConfChange calls [raft.RawNode.ApplyConfChange].
 func (n *Node) ApplyConfChange(change raftpb.ConfChangeI) *raftpb.ConfState {
 	n.next.changes++
-	return n.RawNode.ApplyConfChange(change)
+	result := n.RawNode.ApplyConfChange(change)
+	if !n.isOff {
+		n.checkAutoLeave(change.AsV2(), result)
+	}
+	return result
 }
 
 // HasReady calls [raft.RawNode.HasReady]. If there is no Ready, it checks that none is due.
@@ -169,6 +173,8 @@ func (n *Node) checkTransition(t *transition, ready raft.Ready, hasReady bool) {
 	n.checkFollowing(t)
 	n.checkReplication(t)
 	n.checkProposal(t)
+	n.checkForwarding(t)
+	n.checkNewQuorum(t)
 	n.checkReads(t, ready)
 }
 

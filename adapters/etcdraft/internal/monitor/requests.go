@@ -43,6 +43,20 @@ func (n *Node) checkProposal(t *transition) {
 	n.require(fitsAfter(pending-min(pending, n.quota.slack)), "MaxUncommittedEntriesSize limits a leader's log")
 }
 
+// checkForwarding checks what a node does with a request that only a leader can handle.
+func (n *Node) checkForwarding(t *transition) {
+	if t.before.leads() || !t.got(raftpb.MsgProp, raftpb.MsgTransferLeader, raftpb.MsgReadIndex) {
+		return
+	}
+
+	kind := t.input.GetType()
+	if t.after.Lead == raft.None || kind == raftpb.MsgProp && n.config.DisableProposalForwarding {
+		n.require(!t.sends(kind), "nothing is forwarded without a leader, or against DisableProposalForwarding")
+		return
+	}
+	n.require(t.sentTo(t.after.Lead, kind) != nil, "a follower forwards requests to its leader")
+}
+
 // checkReads checks that a read is handled without delay, and answered at most once.
 func (n *Node) checkReads(t *transition, ready raft.Ready) {
 	if t.got(raftpb.MsgReadIndex, raftpb.MsgReadIndexResp) {
