@@ -74,3 +74,20 @@ func TestChooseWithDifferentValuesFails(t *testing.T) {
 	require.NotNil(t, run.Failure)
 	require.Equal(t, rules.ContractMake, run.Failure.Property)
 }
+
+func TestWarnfDoesNotEndTheRun(t *testing.T) {
+	for _, efficient := range []bool{false, true} {
+		starts := 0
+		impl := configuredBy(func(env raftiface.Env) error {
+			starts++
+			env.Warnf("start %d is slow", starts)
+			return nil
+		})
+		impl.Efficient = efficient
+
+		run, _ := gotest.RunSeed(t, impl, "none", reboot, 1)
+		require.Equal(t, rules.Efficiency, run.Failure.Property)
+		require.Equal(t, []string{"replica 0 reports: start 1 is slow"}, run.Failure.What)
+		require.Greater(t, starts, reboot.Replicas, "the run continues after a warning")
+	}
+}

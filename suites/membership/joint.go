@@ -99,8 +99,10 @@ func checkNotDone(c *cluster.Cluster, leader int, reached []int) {
 }
 
 // electedByBoth sends a joint configuration only to the new voters and then disconnects
-// them from the old ones.
+// them from the old ones. Before that, it checks the opposite: old voters without the new ones.
 func electedByBoth(c *cluster.Cluster) {
+	isolateFormerMajority(c)
+
 	reached := false
 	for range 4 {
 		c.Change(voters(0, 1, 2))
@@ -118,6 +120,28 @@ func electedByBoth(c *cluster.Cluster) {
 		c.CommitOnMembers()
 	}
 	c.Require(reached, "no leader accepted the change while some voters were unreachable")
+}
+
+// isolateFormerMajority removes four of six voters, and partitions them from the others as soon as the change is
+// complete. If they have not applied it yet, they are still a majority of the configuration that they know. A scenario
+// cannot make a Raft's own applying lag, so it takes many rounds.
+func isolateFormerMajority(c *cluster.Cluster) {
+	const rounds = 10
+	for round := range rounds {
+		c.Change(voters(0, 1, 2, 3, 4, 5))
+		c.CommitOnMembers()
+		c.Sleep(c.ElectionTimeout()) // Replicas that return with later terms may cause elections.
+
+		leader := c.CheckOneLeader()
+		followers := c.Others(leader)
+		kept := []int{leader, followers[round%len(followers)]}
+		removed := without(followers, kept...)
+		c.Change(voters(kept...))
+		c.Partition(removed, kept[:1], kept[1:]) // The next round gets a later term, and perhaps another leader.
+		c.Sleep(c.Heartbeat())                   // Votes that have already arrived may still elect one of them.
+		c.CheckNoLeader(removed...)
+		c.Heal()
+	}
 }
 
 // deafLeader makes replicas 0, 1 and 2 the voters and delays all messages from the

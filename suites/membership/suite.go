@@ -197,7 +197,8 @@ var Suite = scenario.Suite{
 		{
 			Name: "ElectedByBoth",
 			Claim: "In a joint configuration, " +
-				"the new voters cannot elect a leader without a majority of the old voters.",
+				"the new voters cannot elect a leader without a majority of the old voters. " +
+				"After the change, the removed voters cannot elect one.",
 			Paper:    "§6",
 			Replicas: 6, Members: 3,
 			Needs: joint,

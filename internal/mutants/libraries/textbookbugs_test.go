@@ -10,7 +10,7 @@ var etcdTextbook = []textbookBug{
 		"state.GetVote()", "SWAP(OLD, None)",
 	},
 	{
-		// This bug and "entries are not synced" have no effect in the runs that choose AsyncStorageWrites.
+		// This bug and "entries are not synced" have no effect on the replicas with AsyncStorageWrites.
 		"vote alone is not synced", "(election|persistence|unreliable|chaos)/.*", "rawnode.go",
 		"st.GetVote() != prevst.GetVote()", "SWAP(OLD, false)",
 	},
@@ -82,6 +82,10 @@ var etcdTextbook = []textbookBug{
 	{
 		"two membership changes at once", "membership/OneAtATime", "raft.go",
 		"if alreadyPending", "OLD && !BUG",
+	},
+	{
+		"campaigns with unapplied changes", "membership/ElectedByBoth", "raft.go",
+		"if r.hasUnappliedConfChanges()", "OLD && !BUG",
 	},
 	{
 		"new voters commit alone in a joint configuration", "membership/BothMajorities", "quorum/joint.go",
