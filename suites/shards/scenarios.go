@@ -286,6 +286,25 @@ func restartedGroups(c *services.Services) {
 		changed()
 		c.Sleep(c.Scaled(pause))
 	}
+
+	const rounds = 3 // What a group must commit again depends on where its last snapshot ends.
+	for g := range c.Groups() {
+		for range rounds {
+			leaveAfterRestart(c, controller, g+1)
+		}
+	}
+}
+
+// leaveAfterRestart makes a restarted group hand over its shards. It gets no operation and no shard meanwhile, so it
+// must commit its earlier entries on its own.
+func leaveAfterRestart(c *services.Services, controller *services.Controller, group int) {
+	c.Crash(c.Group(group)...)
+	c.Restart(c.Group(group)...)
+	controller.Leave(group)
+	write(c, keys, 1)
+
+	controller.Join(group)
+	c.Sleep(c.Scaled(pause))
 }
 
 // separatedGroups cuts the links between the groups. All of them reach the controllers.
