@@ -31,6 +31,27 @@ func removedNeverLeads(c *cluster.Cluster) {
 	c.Require(reached, "no leader applied its own removal")
 }
 
+// leavingLeader asks the leader of four voters to remove itself while it reaches only one follower. Those two are a
+// majority of neither configuration, so it does not matter when the new one takes effect. They only look like two of
+// three if the leader counts itself.
+func leavingLeader(c *cluster.Cluster) {
+	all := voters(0, 1, 2, 3)
+	c.CommitOnMembers()
+	leader := c.CheckOneLeader()
+	others := c.Others(leader)
+
+	c.Partition([]int{leader, others[0]})
+	accepted := c.AskChange(leader, voters(others...))
+	c.Sleep(c.ElectionTimeout())
+	c.Check(c.Members().Equal(all),
+		"the removal of leader %d was applied, although only follower %d can have stored it. "+
+			"That needs two of the remaining voters %v; the leader must not count itself", leader, others[0], others)
+
+	c.Heal()
+	c.CommitOnMembers()
+	c.Require(accepted, "the leader did not accept its own removal")
+}
+
 // leaderIsNeeded requests that a disconnected leader removes itself. Then it reconnects
 // replicas among which the leader has the longest log, so that only the leader can win.
 func leaderIsNeeded(c *cluster.Cluster) {

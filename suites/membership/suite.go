@@ -63,6 +63,14 @@ var Suite = scenario.Suite{
 			Run:   leaderStaysMember,
 		},
 		{
+			Name:     "LeavingLeader",
+			Claim:    "A leader that removes itself does not count itself towards the majority of the new voters.",
+			Paper:    "§6",
+			Replicas: 4, Members: 4,
+			Needs: single,
+			Run:   leavingLeader,
+		},
+		{
 			Name: "LeaderIsNeeded",
 			Claim: "If only the leader has stored its own removal, the others still elect it when its log is the " +
 				"most up-to-date. It does not count itself for the quorum.",
