@@ -102,16 +102,20 @@ func (v *failureTrace) racedWithLaterTerm(replica, term int) bool {
 // about to win, which then leads a term for which nobody elected it.
 func leadsTermOfHeartbeat(v *failureTrace) bool {
 	if m := v.invalidMessage(); m != nil {
-		return v.tookOverTerm(m.Event.From, m.Event.Message.Raft.Term)
+		return v.tookOverTerm(m.Event.From, m.Event.Message.Raft.Term, m.Event.To)
 	}
 	violation := v.violation()
 	return violation != nil &&
-		slices.ContainsFunc(violation.Facts, func(f Fact) bool { return v.tookOverTerm(f.Replica, f.Term) })
+		slices.ContainsFunc(violation.Facts, func(f Fact) bool { return v.tookOverTerm(f.Replica, f.Term, anyPeer) })
 }
 
+// anyPeer stands for all followers of a leader.
+const anyPeer = -1
+
 // tookOverTerm reports whether a replica won its last election, which was for an earlier term than the given one, and
-// received a heartbeat of the given term before it first acted as leader.
-func (v *failureTrace) tookOverTerm(replica, term int) bool {
+// received a heartbeat of the given term before it first acted as leader towards a follower. A new leader may read its
+// term anew for each follower.
+func (v *failureTrace) tookOverTerm(replica, term, follower int) bool {
 	sent := v.sentBy(replica)
 	election := latest(sent, func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote })
 	if election == nil || election.Term >= term {
@@ -126,7 +130,9 @@ func (v *failureTrace) tookOverTerm(replica, term int) bool {
 	}
 
 	ledAt := never
-	leads := func(x *exchange) bool { return isReplication(&x.Message) && x.Term >= election.Term }
+	leads := func(x *exchange) bool {
+		return isReplication(&x.Message) && x.Term >= election.Term && (follower == anyPeer || x.to == follower)
+	}
 	if i := slices.IndexFunc(sent, leads); i >= 0 {
 		ledAt = sent[i].begin
 	}

@@ -32,6 +32,20 @@ func (s *script) blockPipeline(follower int) {
 	s.request(0, follower, appendEntries(1, entry(3, 1), 1, 1), no(1))
 }
 
+func TestHeartbeatMustPrecedeReplication(t *testing.T) {
+	holds := func(ledBefore int) bool {
+		s := elected()
+		s.elect(1, 2, entry(1, 1), 2, 4)
+		s.request(1, ledBefore, bareHeartbeat(2), yes(2))
+		s.elect(3, 3, entry(1, 1), 2, 4)
+		s.request(3, 1, bareHeartbeat(3), yes(3))
+		s.add(trace.Sent, 1, 2, bareHeartbeat(3))
+		return hasFact(s.failing(ElectionSafety), raftiface.FactLeadsTermOfHeartbeat)
+	}
+	assert.True(t, holds(4))
+	assert.False(t, holds(2), "an established leader has not stepped down")
+}
+
 func TestNonVotersMustBeKnownToTheReader(t *testing.T) {
 	holds := func(asked int, isRefused bool) bool {
 		s := elected()
