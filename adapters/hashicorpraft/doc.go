@@ -2,13 +2,16 @@
 // It runs all suites on it, with and without pre-vote. [Decode] reads the messages of a whole program
 // that uses the library, such as examples/hashicorp.
 //
-//	go test .                          # all suites, and the adapter's own tests
+//	go test ./...                      # all suites, and the adapter's own tests
 //	go test . -run 'TestRaft$' -raft.seeds=100
 //	go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- go test .
 //
 // The library has its own goroutines. It needs a transport, three stores and a state machine. The
 // adapter implements these five in the same way as the implementations that are usually used with
 // the library. So problems with those also occur here.
+//
+// The suites see only what raftiface can express. The adapter also checks the results of ApplyLog
+// and the metadata of snapshots (checks.go), and internal/contract tests the rest of the API.
 //
 // # What the seed chooses
 //
@@ -57,12 +60,17 @@
 //
 // TransferLeadership checks the request before the library sees it. That is a translation: raftiface
 // wants a refusal at once, but the library's future does not tell a queued request from an accepted
-// one until the transfer has ended. So the library's own refusals are not tested.
+// one until the transfer has ended. So only internal/contract tests the library's own refusals.
 //
 // Three decisions are not translations, but avoid a panic on one of the library's goroutines, which
 // would end a plain go test. The save of the term never fails. Other saves fail only with raftcheck
 // exact. And the log store denies being monotonic while it has entries after its snapshot, because
 // the library would delete them. docs/findings.md describes the two bugs.
+//
+// The first decision hides nothing, because the library panics on purpose before it uses an unsaved
+// term. internal/contract checks that, and to the cluster it is a crash before the save. The last one
+// does hide a bug that real monotonic stores are exposed to. That bug loses acknowledged entries,
+// so a known issue for it would have to excuse violations of most safety properties.
 //
 // # Snapshots
 //

@@ -47,10 +47,10 @@ func (f *fsm) start() {
 	}()
 }
 
-// Apply implements [raft.FSM].
+// Apply implements [raft.FSM]. It responds with a receipt.
 func (f *fsm) Apply(log *raft.Log) any {
 	f.take(entry{index: log.Index, term: log.Term, command: log.Data})
-	return nil
+	return receipt{log.Index, string(log.Extensions)}
 }
 
 // StoreConfiguration implements [raft.ConfigurationStore].
@@ -65,14 +65,15 @@ var _ raft.BatchingFSM = batchingFSM{}
 
 // ApplyBatch implements [raft.BatchingFSM]. The library then passes configurations in the batch, too.
 func (f batchingFSM) ApplyBatch(logs []*raft.Log) []any {
-	for _, log := range logs {
+	responses := make([]any, len(logs))
+	for i, log := range logs {
 		if log.Type == raft.LogConfiguration {
 			f.StoreConfiguration(log.Index, raft.DecodeConfiguration(log.Data))
 		} else {
-			f.Apply(log)
+			responses[i] = f.Apply(log)
 		}
 	}
-	return make([]any, len(logs))
+	return responses
 }
 
 func (f *fsm) take(e entry) {

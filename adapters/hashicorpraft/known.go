@@ -173,10 +173,16 @@ var (
 	}
 	keepsTruncatedLastIndex = raftiface.KnownIssue{
 		Fact:    raftiface.FactSaveFailsAfterTruncation,
-		Pattern: `log not found`,
+		Pattern: missedAfterTruncation,
 		Reason: "if StoreLogs fails after a truncation, a follower keeps its old last index, " +
 			"so it rejects the missing entries and panics when it tries to apply them",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1564",
+	}
+	panicsAtTruncatedEntry = raftiface.KnownIssue{
+		Fact:    keepsTruncatedLastIndex.Fact,
+		Pattern: `log not found`,
+		Reason:  keepsTruncatedLastIndex.Reason,
+		URL:     keepsTruncatedLastIndex.URL,
 	}
 	transferLeaks = raftiface.KnownIssue{
 		// The transfer leaks together with the goroutine that waits for it. Either one alone is another bug.
@@ -197,8 +203,8 @@ var known = slices.Concat(
 	violating(sendsNewerEntries, "Term Update", "Leader Append-Only"),
 	violating(keepsHalfAVote, "Persist Before Reply", "Election Restriction"),
 	violating(truncatesAtTrailingLog, "Acknowledged Entries"),
-	violating(keepsTruncatedLastIndex, "Panic", "Acknowledged Entries"),
-	violating(keepsTruncatedLastIndex, "Catch-Up Liveness", "Commit Liveness", "Progress"),
+	violating(panicsAtTruncatedEntry, "Panic"),
+	violating(keepsTruncatedLastIndex, "Acknowledged Entries", "Catch-Up Liveness", "Commit Liveness", "Progress"),
 	violating(slowBacktracking, "Efficiency"),
 	violating(backsOff, "Recovery Time"),
 	violating(pipelineBlocks, "Catch-Up Liveness", "Commit Liveness", "Progress"),

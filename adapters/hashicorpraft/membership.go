@@ -33,7 +33,8 @@ func (r *Raft) ChangeMembership(to raftiface.Membership) bool {
 		return false
 	}
 	defer r.starts.end(changeMark)
-	_, ok = r.placeOf(r.request(replica, from, to), placed)
+	future := r.request(replica, from, to)
+	_, ok = r.placeOf(placed, func() error { return r.await(future) })
 	return ok
 }
 

@@ -24,7 +24,7 @@ func newNode(env raftiface.Env) (*Node, error) {
 	}
 	stop := make(chan struct{})
 	t := &transport{
-		peers: env.Peers, me: env.Me, consumer: make(chan raft.RPC), stop: stop,
+		peers: env.Peers, me: env.Me, consumer: make(chan raft.RPC), stop: stop, installs: map[installation]int{},
 
 		pipelines:      raftiface.Choose(env.Chooser, "Pipelining", true, false),
 		fastHeartbeats: raftiface.Choose(env.Chooser, "HeartbeatFastPath", true, true, false),

@@ -24,7 +24,7 @@ type Raft struct {
 	transfer  atomic.Bool   // whether a transfer is pending
 	snapshots chan struct{} // wakes takeSnapshots
 	kill      sync.Once
-	broken    atomic.Pointer[error] // the first mistake that checkSnapshot found
+	broken    atomic.Pointer[error] // the first mistake that was reported
 }
 
 var (
@@ -61,6 +61,7 @@ func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 	logs := logStore{
 		disk:        disk,
 		stored:      r.starts.stored,
+		truncation:  &truncation{logf: env.Logf},
 		lag:         raftiface.Choose(env.Chooser, "StoreLogsLag", 0, 0, time.Millisecond),
 		isMonotonic: raftiface.Choose(env.Chooser, "MonotonicLogStore", false, false, true),
 	}
@@ -137,16 +138,20 @@ func (r *Raft) Start(cmd any) (index, term int, isLeader bool) {
 	mark, placed := r.starts.begin()
 	defer r.starts.end(mark)
 	future := r.raft.ApplyLog(raft.Log{Data: encodeCommand(cmd), Extensions: mark}, startTimeout)
-	p, ok := r.placeOf(future, placed)
+	p, ok := r.placeOf(placed, func() error {
+		err := r.await(future)
+		r.checkCommand(future, err, mark)
+		return err
+	})
 	return int(p.index), int(p.term), ok
 }
 
 // placeOf returns the index and term of the entry for a request. It returns false if the library
-// has refused the request.
-func (r *Raft) placeOf(future raft.Future, placed <-chan place) (p place, ok bool) {
+// has refused the request. The function wait waits for its future.
+func (r *Raft) placeOf(placed <-chan place, wait func() error) (p place, ok bool) {
 	// The future of an accepted request ends only when the entry is committed, which may be never.
 	ended := make(chan error, 1)
-	go func() { ended <- r.await(future) }()
+	go func() { ended <- wait() }()
 	select {
 	case p := <-placed:
 		return p, true
@@ -204,21 +209,6 @@ func (r *Raft) takeSnapshots() {
 		case <-r.node.stop:
 			return
 		}
-	}
-}
-
-// checkSnapshot compares the index and term under which the library stores a snapshot with the snapshot's last entry.
-// The service never sees this metadata, because the FSM delivers its own. A panic on the library's goroutine would end
-// the process, so the next GetState reports a mistake.
-func (r *Raft) checkSnapshot(meta *raft.SnapshotMeta, s snapshot) {
-	term := s.term // It is 0 for a configuration.
-	if n := len(s.tail); n > 0 {
-		term = s.tail[n-1].term
-	}
-	if meta.Index != s.last() || term != 0 && meta.Term != term {
-		err := fmt.Errorf("the library stores a snapshot as index %d of term %d, but it ends with index %d of term %d",
-			meta.Index, meta.Term, s.last(), term)
-		r.broken.CompareAndSwap(nil, &err)
 	}
 }
 

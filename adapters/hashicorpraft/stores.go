@@ -59,6 +59,7 @@ type logStore struct {
 	// lag is the time that StoreLogs takes. Commands queue up meanwhile, and the library commits them as a group.
 	lag         time.Duration
 	isMonotonic bool
+	truncation  *truncation // may be nil
 }
 
 var _ raft.LogStore = logStore{}
@@ -90,7 +91,11 @@ func (s logStore) LastIndex() (uint64, error) {
 
 // GetLog implements [raft.LogStore].
 func (s logStore) GetLog(index uint64, log *raft.Log) error {
-	return s.disk.read().log.get(index, log)
+	err := s.disk.read().log.get(index, log)
+	if err != nil {
+		s.truncation.missed()
+	}
+	return err
 }
 
 // StoreLog implements [raft.LogStore].
@@ -102,18 +107,26 @@ func (s logStore) StoreLogs(logs []*raft.Log) error {
 		s.stored(logs)
 	}
 	time.Sleep(s.lag)
-	return s.disk.change(mayFail, func(st *state) bool {
+	err := s.disk.change(mayFail, func(st *state) bool {
 		for _, log := range logs {
 			st.log = st.log.put(log)
 		}
 		return true
 	})
+	if len(logs) > 0 {
+		s.truncation.stored(logs[0].Index, s.disk.read().snapshot.last(), err)
+	}
+	return err
 }
 
 // DeleteRange implements [raft.LogStore].
 func (s logStore) DeleteRange(min, max uint64) error {
-	return s.disk.change(mayFail, func(st *state) bool {
+	err := s.disk.change(mayFail, func(st *state) bool {
 		st.log = st.log.remove(min, max)
 		return true
 	})
+	if err == nil {
+		s.truncation.deleted(min, max, s.disk.read().snapshot.last())
+	}
+	return err
 }

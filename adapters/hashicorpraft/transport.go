@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -28,6 +29,7 @@ type transport struct {
 
 	mu        sync.Mutex
 	heartbeat func(raft.RPC)
+	installs  map[installation]int // how often each has succeeded
 }
 
 var (
@@ -111,7 +113,37 @@ func (t *transport) InstallSnapshot(
 	var reply InstallSnapshotReply
 	err = t.call(target, "InstallSnapshot", &InstallSnapshotArgs{Request: *args, Data: content}, &reply)
 	*resp = reply.Response
+	if resp.Success {
+		t.throttle(installation{target, args.Term, args.LastLogIndex})
+	}
 	return errors.Join(err, reply.Failure.err())
+}
+
+// An installation is a snapshot that the leader of a term sends to a follower.
+type installation struct {
+	target      raft.ServerAddress
+	term, index uint64
+}
+
+const (
+	maxFastInstalls = 50
+	slowInstall     = 200 * time.Millisecond
+)
+
+// throttle slows down a leader that installs the same snapshot again and again (see [rejectsAfterSnapshot]). The loop
+// goes on and fails the run as before, but at full speed it would take much of the CPU time of all tests.
+func (t *transport) throttle(i installation) {
+	t.mu.Lock()
+	t.installs[i]++
+	isLoop := t.installs[i] > maxFastInstalls
+	t.mu.Unlock()
+
+	if isLoop {
+		select {
+		case <-time.After(slowInstall):
+		case <-t.stop:
+		}
+	}
 }
 
 // Consumer implements [raft.Transport].

@@ -1,0 +1,47 @@
+package hashicorpraft
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+)
+
+// report records a mistake of the library that the suites cannot see. A panic on this goroutine would end the process,
+// so the next GetState panics instead.
+func (r *Raft) report(format string, args ...any) {
+	err := fmt.Errorf(format, args...)
+	r.broken.CompareAndSwap(nil, &err)
+}
+
+// checkSnapshot compares the index and term under which the library stores a snapshot with the snapshot's last entry.
+// The service never sees this metadata, because the FSM delivers its own.
+func (r *Raft) checkSnapshot(meta *raft.SnapshotMeta, s snapshot) {
+	term := s.term // It is 0 for a configuration.
+	if n := len(s.tail); n > 0 {
+		term = s.tail[n-1].term
+	}
+	if meta.Index != s.last() || term != 0 && meta.Term != term {
+		r.report("the library stores a snapshot as index %d of term %d, but it ends with index %d of term %d",
+			meta.Index, meta.Term, s.last(), term)
+	}
+}
+
+// A receipt is the FSM's response to a command. It proves that the FSM has applied it.
+type receipt struct {
+	index uint64
+	mark  string // see type starts
+}
+
+// checkCommand checks the result of ApplyLog, which real services pass on to their clients. The suites' service waits
+// for the apply channel instead.
+func (r *Raft) checkCommand(future raft.ApplyFuture, err error, mark []byte) {
+	isRefused := errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipTransferInProgress)
+	switch {
+	case isRefused && future.Index() != 0:
+		r.report("the library refuses a command with %q, but has appended it at index %d", err, future.Index())
+	case err == nil && future.Response() != receipt{future.Index(), string(mark)}:
+		r.report("the library reports success for the command at index %d, but not with the FSM's response to it",
+			future.Index())
+	}
+}
