@@ -172,14 +172,21 @@ func (s *safetyChecker) checkComplete(e trace.Event) {
 
 // reportIncomplete reports a leader that accepted a command where an entry was committed in an earlier
 // term. If the command is that entry, the leader misses nothing. Then the replica that applied it
-// did not adopt the leader's term.
+// did not adopt the leader's term. The same holds if it applied any other command of a later term.
 func (s *safetyChecker) reportIncomplete(c commitment, e trace.Event, at time.Duration) {
 	property := LeaderCompleteness
-	if there, ok := s.applied[e.Index]; ok && there.Text == e.Text {
+	if there, ok := s.applied[e.Index]; ok && there.Text == e.Text || s.isOfLaterTerm(c) {
 		property = TermUpdate
 	}
 	s.report(property, at,
 		factOf(c.applied, fmt.Sprintf(", and was in term %d at %.6fs", c.seen.Term, c.seen.At.Seconds())), factOf(e))
+}
+
+// isOfLaterTerm reports whether only leaders of later terms than the shown one have accepted the applied command.
+func (s *safetyChecker) isOfLaterTerm(c commitment) bool {
+	cmd := s.commands[c.applied.Text]
+	return cmd != nil && len(cmd.accepted) > 0 &&
+		!slices.ContainsFunc(cmd.accepted, func(e trace.Event) bool { return e.Term <= c.seen.Term })
 }
 
 // Effect returns the index at which a command was applied. It returns 0 if the command may still be applied, and -1 if

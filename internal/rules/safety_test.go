@@ -334,6 +334,12 @@ func TestSafety(t *testing.T) {
 			r.apply(5, 2, 6, "b")
 			r.see(6, 2, 3, false)
 		}},
+		{"the same after the command of a leader in between was lost", TermUpdate, func(r run) {
+			r.start(1, 1, "lost", 5, 4)
+			r.start(2, 0, "a", 6, 5)
+			r.apply(3, 2, 6, "a")
+			r.see(4, 2, 3, false)
+		}},
 		{"a leader lacks an entry in a snapshot", LeaderCompleteness, func(r run) {
 			r.snapshot(1, 0, 5, "s")
 			r.install(2, 2, 5, "s")
