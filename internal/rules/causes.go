@@ -95,7 +95,8 @@ func (m *model) addSecondVote(invalid *InvalidMessage, s sentMessage, b ballot, 
 func (m *model) missingVotes(replica, term int) string {
 	r := m.replicas[replica]
 	voters := slices.Clone(r.votesFor[term])
-	if !slices.Contains(voters, replica) {
+	hasWithdrawn := r.votes[term].instead != nil // Its vote belongs to another candidate.
+	if !slices.Contains(voters, replica) && !hasWithdrawn {
 		voters = append(voters, replica)
 	}
 

@@ -152,6 +152,10 @@ func checkOneVote(m *model, s sentMessage) *InvalidMessage {
 		}
 		given = *given.instead
 	}
+	// The vote can also overtake the requests of the election from which the replica has withdrawn.
+	if b.candidate == s.from && m.replicas[s.from].hasFailedSave(s.event.At-maxVoteRequestDelay, given.event.At) {
+		return nil
+	}
 
 	does := fmt.Sprintf("votes for replica %d", b.candidate)
 	if b.candidate == s.from {

@@ -34,6 +34,11 @@ func TestRulesAfterFailedSave(t *testing.T) {
 	}{
 		{"a candidate withdraws", "", steps{campaign, fail, voteFor(3), voteFor(3)}},
 		{"its requests are delayed", "", steps{fail, campaign, voteFor(3), campaign}},
+		{"its vote overtakes them", "", steps{fail, voteFor(3), campaign}},
+		{"it campaigns much later", OneVote, steps{fail, voteFor(3), wait, campaign}},
+		{"it had voted before the save failed", OneVote, steps{voteFor(3), receive, fail, campaign}},
+		{"it counts its own vote, too", ElectionQuorum, steps{fail, voteFor(3), win}},
+		{"it withdraws and counts its own vote", ElectionQuorum, steps{campaign, fail, voteFor(3), win}},
 		{"no save has failed", OneVote, steps{campaign, voteFor(3)}},
 		{"a save failed long before the election", OneVote, steps{fail, wait, campaign, voteFor(3)}},
 		{"the candidate has won", OneVote, steps{win, fail, voteFor(3)}},
