@@ -41,8 +41,9 @@ type Env struct {
 	Logf func(format string, args ...any)
 	// Warnf reports a performance warning, for waste that only the implementation
 	// can see. The run continues, and fails only with [Options.Efficient]. Warnf is
-	// safe for concurrent use. It is nil if the replica runs inside a service or in
-	// a process of its own.
+	// safe for concurrent use. The suites always set it, but in a replica with a
+	// process of its own it only logs. A service that makes an Env for its Raft
+	// should set it to Logf.
 	Warnf func(format string, args ...any)
 }
 

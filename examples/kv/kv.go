@@ -102,8 +102,10 @@ func start(env serviceiface.ServerEnv, impl raftiface.Implementation) (serviceif
 		reads = readChanges(env.Rand)
 	}
 	applied := make(chan raftiface.ApplyMsg)
-	r, err := impl.Make(raftiface.Env{Peers: env.Peers, Me: env.Me, Members: raftiface.AllVoters(len(env.Peers)),
-		Persister: env.Persister, ApplyCh: applied, Rand: env.Rand, Chooser: env.Chooser, Logf: env.Logf})
+	r, err := impl.Make(raftiface.Env{
+		Peers: env.Peers, Me: env.Me, Members: raftiface.AllVoters(len(env.Peers)), Persister: env.Persister,
+		ApplyCh: applied, Rand: env.Rand, Chooser: env.Chooser, Logf: env.Logf, Warnf: env.Logf,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -147,7 +147,7 @@ func (d *dispatcher) start(f frame) (answer frame) {
 
 	return d.startRaft(raftiface.Env{
 		Peers: peers[0], Me: f.Index, Members: raftiface.AllVoters(len(peers[0])), Persister: saved,
-		ApplyCh: make(chan raftiface.ApplyMsg), Rand: random, Logf: logf,
+		ApplyCh: make(chan raftiface.ApplyMsg), Rand: random, Logf: logf, Warnf: logf,
 	})
 }
 
