@@ -106,8 +106,12 @@ func (c *Cluster) CheckNoLeader(among ...int) {
 	c.Until(c.timing.Election, func() bool {
 		leader, term := c.newestLeader(among)
 		if leader >= 0 && term > initialTerm {
-			c.Fail(rules.ElectionQuorum, fmt.Sprintf("replica %d says it is leader of term %d, "+
-				"but only %v of %d replicas can reach each other", leader, term, among, c.Size()))
+			what := fmt.Sprintf("replica %d says it is leader of term %d, "+
+				"but only %v of %d replicas can reach each other", leader, term, among, c.Size())
+			if members := c.Members(); !members.Equal(raftiface.AllVoters(c.Size())) {
+				what += fmt.Sprintf(", and the latest applied configuration is %v", members)
+			}
+			c.Fail(rules.ElectionQuorum, what)
 		}
 		return false
 	})
