@@ -84,6 +84,7 @@ var etcdTextbook = []textbookBug{
 		"if alreadyPending", "OLD && !BUG",
 	},
 	{
+		// Without AsyncStorageWrites, the adapter applies each committed change at once, so this bug has no effect.
 		"campaigns with unapplied changes", "membership/ElectedByBoth", "raft.go",
 		"if r.hasUnappliedConfChanges()", "OLD && !BUG",
 	},
