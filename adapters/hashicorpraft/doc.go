@@ -11,7 +11,7 @@
 // the library. So problems with those also occur here.
 //
 // The suites see only what raftiface can express. The adapter also checks the results of ApplyLog
-// and the metadata of snapshots (checks.go), and internal/contract tests the rest of the API.
+// and the metadata of snapshots (checks.go).
 //
 // # What the seed chooses
 //
@@ -60,7 +60,7 @@
 //
 // TransferLeadership checks the request before the library sees it. That is a translation: raftiface
 // wants a refusal at once, but the library's future does not tell a queued request from an accepted
-// one until the transfer has ended. So only internal/contract tests the library's own refusals.
+// one until the transfer has ended. So the library's own refusals are not tested.
 //
 // Three decisions are not translations, but avoid a panic on one of the library's goroutines, which
 // would end a plain go test. The save of the term never fails. Other saves fail only with raftcheck
@@ -68,7 +68,7 @@
 // the library would delete them. docs/findings.md describes the two bugs.
 //
 // The first decision hides nothing, because the library panics on purpose before it uses an unsaved
-// term. internal/contract checks that, and to the cluster it is a crash before the save. The last one
+// term. To the cluster, that is a crash before the save. The last one
 // does hide a bug that real monotonic stores are exposed to. That bug loses acknowledged entries,
 // so a known issue for it would have to excuse violations of most safety properties.
 //

@@ -35,7 +35,7 @@ const (
 	limitMemory = `ulimit -d 2097152 && exec "$0" "$@"`
 )
 
-// An ownTest is a test function of the library itself, or a contract test of its adapter.
+// An ownTest is a test function of the library itself.
 type ownTest struct {
 	name   string
 	binary string
@@ -49,16 +49,12 @@ type ownTest struct {
 
 // runOwnTests returns the name of a test of the library for each mutant that they kill, by its ID.
 func runOwnTests(t *testing.T, b *testbed, mutants []*mutant) map[int]string {
-	return b.killsBy(t, "the library's own tests", b.buildOwnTests(t), mutants)
-}
-
-// killsBy returns the name of a test for each mutant that one of them kills. The log calls the tests by their title.
-func (b *testbed) killsBy(t *testing.T, title string, tests []*ownTest, mutants []*mutant) map[int]string {
+	tests := b.buildOwnTests(t)
 	concurrently(tests, func(test *ownTest) { b.profile(t, test) })
 	tests = filter(tests, func(test *ownTest) bool { return test.passed })
-	require.NotEmpty(t, tests, "the unchanged library passes none of %s", title)
+	require.NotEmpty(t, tests, "the unchanged library passes none of its own tests")
 	slices.SortFunc(tests, func(a, b *ownTest) int { return cmp.Compare(a.took, b.took) })
-	printf(t, "the unchanged library passes %d of %s in %v of CPU time", len(tests), title, b.takeCPUTime())
+	printf(t, "the unchanged library passes %d of its own tests in %v of CPU time", len(tests), b.takeCPUTime())
 
 	var mu sync.Mutex // guards kills
 	kills := map[int]string{}
@@ -69,13 +65,13 @@ func (b *testbed) killsBy(t *testing.T, title string, tests []*ownTest, mutants 
 		mu.Lock()
 		defer mu.Unlock()
 		if i < 0 {
-			printf(t, "#%d survives %s, of which %d trigger it", m.id, title, len(triggering))
+			printf(t, "#%d survives the library's own tests, of which %d trigger it", m.id, len(triggering))
 			return
 		}
 		kills[m.id] = triggering[i].name
-		printf(t, "#%d is killed by %s: %s", m.id, title, kills[m.id])
+		printf(t, "#%d is killed by the library's %s", m.id, kills[m.id])
 	})
-	printf(t, "%s took %v of CPU time", title, b.takeCPUTime())
+	printf(t, "the library's own tests took %v of CPU time", b.takeCPUTime())
 	return kills
 }
 

@@ -35,15 +35,12 @@ func TestRandomMutants(t *testing.T) {
 			mutants := b.plantSample(t)
 			b.build(t)
 
-			var contractKills, ownKills map[int]string
-			if target.hasContract {
-				contractKills = runContract(t, b, mutants)
-			}
 			verdicts := runSuites(t, b, mutants)
+			var ownKills map[int]string
 			if *ownTestsFlag {
 				ownKills = runOwnTests(t, b, mutants)
 			}
-			printReport(t, mutants, verdicts, contractKills, ownKills)
+			printReport(t, mutants, verdicts, ownKills)
 		})
 	}
 }
@@ -78,15 +75,11 @@ func (b *testbed) plantSample(t *testing.T) []*mutant {
 }
 
 // printReport shows the source of each mutant that was not killed, and then the totals.
-func printReport(t *testing.T, mutants []*mutant, verdicts map[int]verdict, contractKills, ownKills map[int]string) {
+func printReport(t *testing.T, mutants []*mutant, verdicts map[int]verdict, ownKills map[int]string) {
 	var totals string
 	for _, status := range statuses {
 		matching := filter(mutants, func(m *mutant) bool { return verdicts[m.id].status == status })
 		totals += fmt.Sprintf("\n%4d %s", len(matching), status)
-		if contractKills != nil {
-			alsoKilled := filter(matching, func(m *mutant) bool { return contractKills[m.id] != "" })
-			totals += fmt.Sprintf(" (the adapter's contract tests kill %d)", len(alsoKilled))
-		}
 		if *ownTestsFlag {
 			alsoKilled := filter(matching, func(m *mutant) bool { return ownKills[m.id] != "" })
 			totals += fmt.Sprintf(" (the library's own tests kill %d)", len(alsoKilled))
@@ -97,9 +90,6 @@ func printReport(t *testing.T, mutants []*mutant, verdicts map[int]verdict, cont
 
 		for _, m := range matching {
 			printf(t, "\n%v\n    %v", m, verdicts[m.id])
-			if test := contractKills[m.id]; test != "" {
-				printf(t, "    killed by the adapter's contract test %s", test)
-			}
 			if test := ownKills[m.id]; test != "" {
 				printf(t, "    killed by the library's %s", test)
 			}

@@ -34,8 +34,6 @@ type target struct {
 	forms []string
 	// files implement the protocol. Transports and stores are left out, because the adapter replaces them.
 	files []string
-	// hasContract means that the adapter has a package contract, which tests the library without the suites.
-	hasContract bool
 }
 
 var (
@@ -54,8 +52,6 @@ var (
 		module:  hashicorpModule,
 		forms:   []string{"Implementation", "WithoutPreVote"},
 		files:   []string{"raft.go", "replication.go", "commitment.go", "configuration.go", "snapshot.go", "fsm.go"},
-
-		hasContract: true,
 	}
 )
 
