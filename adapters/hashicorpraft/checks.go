@@ -3,6 +3,7 @@ package hashicorpraft
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -43,5 +44,37 @@ func (r *Raft) checkCommand(future raft.ApplyFuture, err error, mark []byte) {
 	case err == nil && future.Response() != receipt{future.Index(), string(mark)}:
 		r.report("the library reports success for the command at index %d, but not with the FSM's response to it",
 			future.Index())
+	}
+}
+
+// answerTimeout is longer than any delay that the simulation gives the goroutine that waits for a future.
+const answerTimeout = 5 * time.Second
+
+// checkAnswered checks that the future of the entry at an index ends. Once the FSM is past that index, the entry has
+// been applied or its leader has stepped down, so a client would otherwise wait forever. Kill ends every future.
+func (r *Raft) checkAnswered(index uint64, ended <-chan error) {
+	isDue := false
+	for {
+		select {
+		case <-ended:
+			return
+		case <-time.After(answerTimeout):
+		}
+		if isDue {
+			r.report("the library never answers the request at index %d, although it has applied later entries", index)
+			return
+		}
+		isDue = r.fsm.reached.Load() > index
+	}
+}
+
+// checkCanOpen checks that a successful snapshot can be read for a backup, unless a later one has replaced it.
+func (r *Raft) checkCanOpen(future raft.SnapshotFuture) {
+	_, content, err := future.Open()
+	switch {
+	case err == nil:
+		content.Close()
+	case !errors.Is(err, errNoSnapshot):
+		r.report("the library cannot open the snapshot that it has just taken: %v", err)
 	}
 }

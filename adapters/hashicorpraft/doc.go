@@ -10,15 +10,18 @@
 // adapter implements these five in the same way as the implementations that are usually used with
 // the library. So problems with those also occur here.
 //
-// The suites see only what raftiface can express. The adapter also checks the results of ApplyLog
-// and the metadata of snapshots (checks.go).
+// The suites see only what raftiface can express. The adapter also checks that requests get a
+// truthful answer and snapshots the right metadata (checks.go), and that invalid requests are refused
+// (invalid.go). It does not test a successful Restore, automatic snapshots, changes of address,
+// notifications, read errors of the stores, or protocol versions before 3.
 //
 // # What the seed chooses
 //
 // Each run has its own configuration (see [raftiface.Choose]): MaxAppendEntries and TrailingLogs,
 // whether the transport has pipelines and a fast path for heartbeats, whether it truncates the first
 // snapshot that a replica receives, whether the FSM takes batches, whether the log store is
-// monotonic, and whether it is slow enough for group commits. BatchApplyCh stays off, because
+// monotonic, whether it is slow enough for group commits, whether a missing key of the stable store
+// is an error, and whether an operator sends invalid requests. BatchApplyCh stays off, because
 // Start could neither withdraw a queued command nor learn its index while the disk hangs.
 //
 // # How the adapter implements raftiface

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -21,6 +22,9 @@ type fsm struct {
 	// caughtUp is closed after the entries of the first snapshot have been delivered.
 	caughtUp chan struct{}
 	started  bool // NewRaft has returned
+	// reached is the first index of the latest call of Apply or ApplyBatch. The library has answered the futures of
+	// all earlier entries by then.
+	reached atomic.Uint64
 
 	mu    sync.Mutex
 	state snapshot
@@ -49,6 +53,11 @@ func (f *fsm) start() {
 
 // Apply implements [raft.FSM]. It responds with a receipt.
 func (f *fsm) Apply(log *raft.Log) any {
+	f.reached.Store(log.Index)
+	return f.apply(log)
+}
+
+func (f *fsm) apply(log *raft.Log) receipt {
 	f.take(entry{index: log.Index, term: log.Term, command: log.Data})
 	return receipt{log.Index, string(log.Extensions)}
 }
@@ -65,12 +74,13 @@ var _ raft.BatchingFSM = batchingFSM{}
 
 // ApplyBatch implements [raft.BatchingFSM]. The library then passes configurations in the batch, too.
 func (f batchingFSM) ApplyBatch(logs []*raft.Log) []any {
+	f.reached.Store(logs[0].Index)
 	responses := make([]any, len(logs))
 	for i, log := range logs {
 		if log.Type == raft.LogConfiguration {
 			f.StoreConfiguration(log.Index, raft.DecodeConfiguration(log.Data))
 		} else {
-			responses[i] = f.Apply(log)
+			responses[i] = f.apply(log)
 		}
 	}
 	return responses

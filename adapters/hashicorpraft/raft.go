@@ -66,12 +66,16 @@ func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 		isMonotonic: raftiface.Choose(env.Chooser, "MonotonicLogStore", false, false, true),
 	}
 	snapshots := snapshotStore{disk: disk, closing: r.checkSnapshot}
-	r.raft, err = raft.NewRaft(config, machine, logs, stableStore{disk}, snapshots, r.node.transport)
+	stable := stableStore{disk: disk, reportsMissing: raftiface.Choose(env.Chooser, "MissingKeyIsError", false, true)}
+	r.raft, err = raft.NewRaft(config, machine, logs, stable, snapshots, r.node.transport)
 	if err != nil {
 		return nil, fmt.Errorf("hashicorpraft: start: %w", err)
 	}
 	r.fsm.start()
 	go r.takeSnapshots()
+	if raftiface.Choose(env.Chooser, "InvalidRequests", false, true) {
+		go r.sendInvalidRequests()
+	}
 	return r, nil
 }
 
@@ -88,7 +92,7 @@ func bootstrap(config *raft.Config, d *disk, t raft.Transport, env raftiface.Env
 		return err
 	}
 	members := configurationOf(env.Members)
-	err = raft.BootstrapCluster(config, logStore{disk: draft}, stableStore{draft},
+	err = raft.BootstrapCluster(config, logStore{disk: draft}, stableStore{disk: draft},
 		snapshotStore{disk: draft}, t, members)
 	if err != nil {
 		return fmt.Errorf("hashicorpraft: bootstrap: %w", err)
@@ -154,6 +158,7 @@ func (r *Raft) placeOf(placed <-chan place, wait func() error) (p place, ok bool
 	go func() { ended <- wait() }()
 	select {
 	case p := <-placed:
+		go r.checkAnswered(p.index, ended)
 		return p, true
 	case err := <-ended:
 		if err != nil && !errors.Is(err, raft.ErrNotLeader) {
@@ -203,13 +208,20 @@ func (r *Raft) takeSnapshots() {
 	for {
 		select {
 		case <-r.snapshots:
-			if err := r.await(r.raft.Snapshot()); err != nil {
-				r.logf("snapshot: %v", err)
-			}
+			r.takeSnapshot()
 		case <-r.node.stop:
 			return
 		}
 	}
+}
+
+func (r *Raft) takeSnapshot() {
+	future := r.raft.Snapshot()
+	if err := r.await(future); err != nil {
+		r.logf("snapshot: %v", err)
+		return
+	}
+	r.checkCanOpen(future)
 }
 
 // shutdownDelay is how long a leader waits for its transfer before it shuts down.

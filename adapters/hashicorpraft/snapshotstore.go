@@ -36,11 +36,13 @@ func (s snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{cloneMeta(st.meta)}, nil
 }
 
+var errNoSnapshot = errors.New("hashicorpraft: no snapshot")
+
 // Open implements [raft.SnapshotStore].
 func (s snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	st := s.disk.read()
 	if st.meta == nil || st.meta.ID != id {
-		return nil, nil, fmt.Errorf("hashicorpraft: no snapshot %s", id)
+		return nil, nil, fmt.Errorf("%w %s", errNoSnapshot, id)
 	}
 	return cloneMeta(st.meta), io.NopCloser(bytes.NewReader(st.snapshot.encode())), nil
 }

@@ -3,6 +3,7 @@ package hashicorpraft
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -11,7 +12,14 @@ import (
 )
 
 // stableStore stores the library's term and vote.
-type stableStore struct{ disk *disk }
+type stableStore struct {
+	disk *disk
+	// reportsMissing makes a missing key an error, as in raft-boltdb. Otherwise it has the zero value.
+	reportsMissing bool
+}
+
+// errKeyNotFound has the text by which the library recognizes a missing key.
+var errKeyNotFound = errors.New("not found")
 
 var _ raft.StableStore = stableStore{}
 
@@ -33,7 +41,11 @@ func (s stableStore) Set(key, val []byte) error {
 
 // Get implements [raft.StableStore].
 func (s stableStore) Get(key []byte) ([]byte, error) {
-	return bytes.Clone(s.disk.read().values[string(key)]), nil
+	val, ok := s.disk.read().values[string(key)]
+	if !ok && s.reportsMissing {
+		return nil, errKeyNotFound
+	}
+	return bytes.Clone(val), nil
 }
 
 // SetUint64 implements [raft.StableStore].
@@ -43,9 +55,10 @@ func (s stableStore) SetUint64(key []byte, val uint64) error {
 
 // GetUint64 implements [raft.StableStore].
 func (s stableStore) GetUint64(key []byte) (uint64, error) {
-	switch val := s.disk.read().values[string(key)]; len(val) {
+	val, err := s.Get(key)
+	switch len(val) {
 	case 0:
-		return 0, nil
+		return 0, err
 	case 8:
 		return binary.BigEndian.Uint64(val), nil
 	}

@@ -36,7 +36,7 @@ func (p *slowDisk) SnapshotSize() int     { return len(p.snapshot) }
 func open(t *testing.T, p *slowDisk) (*disk, logStore, stableStore, snapshotStore) {
 	d, err := openDisk(p)
 	require.NoError(t, err)
-	return d, logStore{disk: d}, stableStore{d}, snapshotStore{disk: d}
+	return d, logStore{disk: d}, stableStore{disk: d}, snapshotStore{disk: d}
 }
 
 func logEntry(index, term uint64) *raft.Log {
@@ -232,7 +232,7 @@ func FuzzDecodeState(f *testing.F) {
 	require.NoError(f, err)
 	logs := logStore{disk: d}
 	logs.StoreLogs([]*raft.Log{logEntry(1, 1), logEntry(2, 1)})
-	stableStore{d}.SetUint64([]byte("term"), 3)
+	stableStore{disk: d}.SetUint64([]byte("term"), 3)
 	f.Add(p.raftState, p.snapshot)
 	sink, _ := snapshotStore{disk: d}.Create(1, 2, 1,
 		raft.Configuration{Servers: []raft.Server{{ID: "0", Address: "0"}}}, 1, nil)

@@ -90,10 +90,30 @@ var brokenGuarantees = []textbookBug{
 	},
 }
 
-func TestEtcdMonitor(t *testing.T) {
+// wrongAnswers are such bugs of hashicorp/raft.
+var wrongAnswers = []textbookBug{
+	{
+		"never answers the request", "agreement/.*", "raft.go",
+		"e.Value.(*logFuture).respond(ErrLeadershipLost)", "if !BUG { OLD }",
+	},
+	{
+		"accepts a second bootstrap", "election/.*", "raft.go",
+		"b.respond(r.liveBootstrap(b.configuration))", "if BUG { b.respond(nil) } else { OLD }",
+	},
+	{
+		"cannot open the snapshot", "snapshot/Basic", "snapshot.go",
+		"err == nil", "SWAP(OLD, false)",
+	},
+}
+
+func TestEtcdMonitor(t *testing.T)     { testAdapterChecks(t, etcd, brokenGuarantees) }
+func TestHashicorpChecks(t *testing.T) { testAdapterChecks(t, hashicorp, wrongAnswers) }
+
+// testAdapterChecks requires that each bug fails with the message of a check in its library's adapter.
+func testAdapterChecks(t *testing.T, library target, bugs []textbookBug) {
 	testenv.Long(t, "it builds the library")
-	b := buildWith(t, etcd, brokenGuarantees)
-	for id, bug := range brokenGuarantees {
+	b := buildWith(t, library, bugs)
+	for id, bug := range bugs {
 		t.Run(bug.name, func(t *testing.T) {
 			job := trials.Job{Form: b.forms[0], Trials: bug.trials(t, firstSeeds[0])}
 			for _, outcome := range b.run(t, job, id) {
