@@ -71,9 +71,9 @@
 // the library would delete them. docs/findings.md describes the two bugs.
 //
 // The first decision hides nothing, because the library panics on purpose before it uses an unsaved
-// term. To the cluster, that is a crash before the save. The last one
-// does hide a bug that real monotonic stores are exposed to. That bug loses acknowledged entries,
-// so a known issue for it would have to excuse violations of most safety properties.
+// term. To the cluster, that is a crash before the save. The last one does hide a bug that real
+// monotonic stores are exposed to. That bug loses acknowledged entries, so a known issue for it would
+// have to excuse violations of most safety properties.
 //
 // # Snapshots
 //

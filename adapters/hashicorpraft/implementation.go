@@ -46,9 +46,10 @@ func WithoutPreVote() raftiface.Implementation {
 }
 
 // WithTrailingLogs describes the library with entries that remain in the log after a snapshot. In
-// production the default is 10,240.
+// production the default is 10,240, but in most scenarios a follower misses only about 20 entries, so it
+// would never need a snapshot. This variant keeps 8.
 func WithTrailingLogs() raftiface.Implementation {
-	const entries = 128
+	const entries = 8
 	impl := Implementation()
 	impl.Name += " with trailing logs"
 	impl.Make = maker(func(config *raft.Config, _ raftiface.Chooser) { config.TrailingLogs = entries })
