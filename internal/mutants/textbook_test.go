@@ -48,6 +48,7 @@ var textbookBugs = map[string]string{
 	"replication/old-replies-counted":                        asInHeader,
 	"replication/older-leader-obeyed":                        "agreement/LateAppends",
 	"replication/truncates-always":                           asInHeader,
+	"snapshot/keeps-log-in-conflict":                         asInHeader,
 	"snapshot/older-one-installed":                           asInHeader,
 
 	// A leader with a lease reads a vote request only during a leadership transfer.

@@ -194,6 +194,7 @@ func checkCatchesUp(c *cluster.Cluster, leader, behind int) (caughtUp bool) {
 // conflictAtSnapshot sends an old leader a snapshot that ends in the middle of its
 // uncommitted entries, or exactly at the last one.
 func conflictAtSnapshot(c *cluster.Cluster) {
+	installs := trackInstalls(c)
 	reached := false
 	for range 20 {
 		c.Commit(c.Size())
@@ -212,6 +213,10 @@ func conflictAtSnapshot(c *cluster.Cluster) {
 	}
 	c.Require(reached, "the disconnected leader never accepted a command")
 	c.RequireInstall()
+
+	if installs.canRead() {
+		c.Require(stage(c, checkTailIsDiscarded), "no replica requested votes just after a conflicting snapshot")
+	}
 }
 
 // termChange gives the first entry after a snapshot a later term than the last entry in

@@ -115,12 +115,15 @@ func trackInstalls(c *cluster.Cluster) *installTracker {
 // hasReached reports whether the messages have shown a target state. If those of this Raft are not readable, it returns
 // the estimate that the scenario has made from GetState.
 func (t *installTracker) hasReached(state target, estimate bool) bool {
-	return rules.Ask(t.c.Observer(), func(*rules.Checker) bool {
-		if t.sawSnapshot && t.sawVote {
-			return t.reached[state]
-		}
+	if !t.canRead() {
 		return estimate
-	})
+	}
+	return rules.Ask(t.c.Observer(), func(*rules.Checker) bool { return t.reached[state] })
+}
+
+// canRead reports whether snapshots and votes of this Raft have been readable.
+func (t *installTracker) canRead() bool {
+	return rules.Ask(t.c.Observer(), func(*rules.Checker) bool { return t.sawSnapshot && t.sawVote })
 }
 
 func (t *installTracker) record(e trace.Event) {
