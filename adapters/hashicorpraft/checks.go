@@ -47,25 +47,27 @@ func (r *Raft) checkCommand(future raft.ApplyFuture, err error, mark []byte) {
 	}
 }
 
-// answerTimeout is longer than any delay that the simulation gives the goroutine that waits for a future.
-const answerTimeout = 5 * time.Second
+const (
+	// answerTimeout is longer than any series of delays that the simulation gives a goroutine.
+	answerTimeout      = 10 * time.Second
+	answerPollInterval = time.Second
+)
 
 // checkAnswered checks that the future of the entry at an index ends. Once the FSM is past that index, the entry has
 // been applied or its leader has stepped down, so a client would otherwise wait forever. Kill ends every future.
 func (r *Raft) checkAnswered(index uint64, ended <-chan error) {
-	isDue := false
-	for {
+	var overdue time.Duration
+	for overdue <= answerTimeout {
 		select {
 		case <-ended:
 			return
-		case <-time.After(answerTimeout):
+		case <-time.After(answerPollInterval):
 		}
-		if isDue {
-			r.report("the library never answers the request at index %d, although it has applied later entries", index)
-			return
+		if r.fsm.reached.Load() > index {
+			overdue += answerPollInterval
 		}
-		isDue = r.fsm.reached.Load() > index
 	}
+	r.report("the library never answers the request at index %d, although it has applied later entries", index)
 }
 
 // checkCanOpen checks that a successful snapshot can be read for a backup, unless a later one has replaced it.
