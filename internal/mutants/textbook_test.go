@@ -108,13 +108,14 @@ func testTextbookBug(t *testing.T, binary string, p *patch) {
 
 // isTextbookCatch reports whether a run has caught a bug whose header names a property. Another form of the reference
 // may violate another property first, but a safety bug must still be reported as a violation of safety.
-// Feature counts as one, because the election restriction has that name when a pre-vote violates it.
+// A wrong comparison of logs may show at a pre-vote, where the election restriction has the name Feature.
 func isTextbookCatch(run results.Run, named rules.Property) bool {
 	if !isCatch(run) {
 		return false
 	}
 	class := run.Failure.Property.Class()
-	isSafety := class == rules.Safety || run.Failure.Property == rules.Feature
+	isAboutLogEnd := named == rules.ElectionRestriction || named == rules.AcknowledgedEntries
+	isSafety := class == rules.Safety || isAboutLogEnd && run.Failure.Property == rules.Feature
 	return isSafety || class == rules.Liveness && named.Class() == rules.Liveness
 }
 
