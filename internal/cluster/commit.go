@@ -175,6 +175,12 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 			p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
 	}
 
+	// An attempt that seemed lost may have been applied while there was no leader for the next one.
+	index = c.appliedAny(attempts, atLeast())
+	if index > 0 {
+		return index
+	}
+
 	what := fmt.Sprintf("no command was applied by %d of %d replicas within %v; last attempt: %s",
 		atLeast(), c.memberCount(), deadline.Total().Round(time.Millisecond), lastAttempt)
 	c.failCommit(what, attempts)
