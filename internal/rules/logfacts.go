@@ -44,8 +44,9 @@ func sentSuccessorsLog(v *failureTrace) bool {
 func receivedSuccessorsLog(v *failureTrace) bool {
 	return slices.ContainsFunc(v.InvolvedReplicas(), func(replica int) bool {
 		return slices.ContainsFunc(v.receivedBy(replica), func(x *exchange) bool {
-			return x.carriesLog() && x.Term == v.status[replica].Term && lastOf(&x.Message).Term > x.Term &&
-				v.isFromSuccessor(x.message)
+			term := v.status[replica].Term // Another deposed leader may have raised it since the request.
+			isTimely := x.ownTerm <= x.Term && x.Term <= term
+			return x.carriesLog() && isTimely && lastOf(&x.Message).Term > term && v.isFromSuccessor(x.message)
 		})
 	})
 }
