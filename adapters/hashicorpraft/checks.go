@@ -80,3 +80,12 @@ func (r *Raft) checkCanOpen(future raft.SnapshotFuture) {
 		r.report("the library cannot open the snapshot that it has just taken: %v", err)
 	}
 }
+
+// checkMetadata is [Raft.checkSnapshot], and also requires a configuration. A replica that restarts from a snapshot
+// without one has no peers.
+func (r *Raft) checkMetadata(meta *raft.SnapshotMeta, s snapshot) {
+	r.checkSnapshot(meta, s)
+	if len(meta.Configuration.Servers) == 0 {
+		r.report("the library stores the snapshot at index %d without a configuration", meta.Index)
+	}
+}

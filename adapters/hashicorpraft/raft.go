@@ -65,7 +65,7 @@ func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 		lag:         raftiface.Choose(env.Chooser, "StoreLogsLag", 0, 0, time.Millisecond),
 		isMonotonic: raftiface.Choose(env.Chooser, "MonotonicLogStore", false, false, true),
 	}
-	snapshots := snapshotStore{disk: disk, closing: r.checkSnapshot}
+	snapshots := snapshotStore{disk: disk, closing: r.checkMetadata}
 	stable := stableStore{disk: disk, reportsMissing: raftiface.Choose(env.Chooser, "MissingKeyIsError", false, true)}
 	r.raft, err = raft.NewRaft(config, machine, logs, stable, snapshots, r.node.transport)
 	if err != nil {

@@ -104,6 +104,10 @@ var wrongAnswers = []textbookBug{
 		"cannot open the snapshot", "snapshot/Basic", "snapshot.go",
 		"err == nil", "SWAP(OLD, false)",
 	},
+	{
+		"without a configuration", "snapshot/Basic", "snapshot.go",
+		"committed := configReq.configurations.committed", "OLD; if BUG { committed = Configuration{} }",
+	},
 }
 
 func TestEtcdMonitor(t *testing.T)     { testAdapterChecks(t, etcd, brokenGuarantees) }
