@@ -110,7 +110,7 @@ func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 	s.setConditionsUnlessThrottled(labrpc.Conditions{Delay: labrpc.Reliable.Delay})
 	defer s.setConditionsUnlessThrottled(labrpc.Reliable)
 
-	aged, ok := s.measure(leader, suspect, w)
+	aged, ok := s.measure(leader, suspect, w, 0)
 	if !ok {
 		return
 	}
@@ -121,7 +121,8 @@ func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 	}
 
 	for n := 1; n < maxMeasurements && s.compare(*fresh, aged) != nil; n++ {
-		next, ok := s.measure(leader, suspect, w)
+		// A follower with a queue of saves may still have been acknowledging the burst when the idle period began.
+		next, ok := s.measure(leader, suspect, w, s.timing.Heartbeat)
 		if !ok {
 			return
 		}
@@ -148,8 +149,8 @@ func (s *Sim) setConditionsUnlessThrottled(c labrpc.Conditions) {
 // traffic from that of its workload.
 func (s *Sim) NoteOtherLoad() { s.performance.hasOtherLoad = true }
 
-// measure runs the workload once. ok is false if something disturbed it.
-func (s *Sim) measure(leader, follower int, w Workload) (m measurement, ok bool) {
+// measure runs the workload once, with a pause before its idle period. ok is false if something disturbed it.
+func (s *Sim) measure(leader, follower int, w Workload, pause time.Duration) (m measurement, ok bool) {
 	s.Step()
 	m.at = s.Now()
 	meter := &linkMeter{leader: leader, follower: follower}
@@ -175,6 +176,10 @@ func (s *Sim) measure(leader, follower int, w Workload) (m measurement, ok bool)
 	m.busyTime = s.Now() - m.at
 	m.messages, m.bytes = meter.take()
 
+	if pause > 0 {
+		s.Sleep(pause)
+		meter.take()
+	}
 	s.Sleep(s.idlePeriod())
 	m.idleMessages, m.idleBytes = meter.take()
 	return m, ok && !s.performance.isThrottled.Load() && s.Roles().Leader == leader
