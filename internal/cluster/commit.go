@@ -175,7 +175,7 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 			p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
 	}
 
-	// An attempt that seemed lost may have been applied while there was no leader for the next one.
+	// A deposed leader's command may have been applied while the loop was waiting for a new leader.
 	index = c.appliedAny(attempts, atLeast())
 	if index > 0 {
 		return index
