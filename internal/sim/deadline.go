@@ -3,7 +3,8 @@ package sim
 import "time"
 
 // A Deadline bounds a wait for something that every correct cluster does eventually, so missing it violates liveness.
-// Unlike a plain timeout, it starts over once if slow links can explain the delay. See congestion.go.
+// Unlike a plain timeout, it starts over once if slow links can explain the delay, and with each chunk of a snapshot.
+// See congestion.go and chunks.go.
 //
 // A Deadline belongs to one goroutine of the scenario.
 type Deadline struct {
@@ -29,6 +30,7 @@ func (d *Deadline) Left() time.Duration {
 		if drained := d.sim.relieveCongestion(d.begin); drained > d.begin {
 			d.end = max(d.end, drained+d.timeout)
 		}
+		d.end = max(d.end, d.sim.transferProgress(d.begin)+d.timeout)
 	}
 	return d.end - now
 }

@@ -25,7 +25,7 @@ type node struct {
 	disconnected atomic.Bool // by Disconnect
 	isRetired    atomic.Bool // by SetRetired
 
-	// These fields track incoming snapshots. See sizes.go and congestion.go.
+	// These fields track incoming snapshots. See sizes.go, chunks.go and congestion.go.
 	isInstalling atomic.Bool   // the node has received a snapshot since it last saved a new one.
 	received     atomic.Int64  // the index of that snapshot
 	chunks       atomic.Int64  // see [Sim.SnapshotTraffic]
@@ -33,6 +33,7 @@ type node struct {
 	lastChunk    atomic.Uint64 // the ContentID of the latest chunk
 	arrivals     atomic.Int64  // see [Sim.SnapshotArrivals]
 	inbound      inbound
+	lastArrival  atomic.Pointer[arrival] // see transferProgress
 
 	snapshotsReceived atomic.Int64 // see [Sim.SnapshotsReceived]
 	failedSaves       atomic.Int64 // see [Sim.FailedSaves]

@@ -181,7 +181,7 @@ func (s *Sim) observeSizes(e trace.Event) {
 			return
 		}
 		if mayBeChunk(m) {
-			s.nodes[e.To].countChunk(m)
+			s.nodes[e.To].countChunk(e.At, m)
 		}
 		if isSnapshot(m) {
 			s.nodes[e.To].receive(m.Raft.Last.Index)
@@ -207,33 +207,6 @@ func (s *Sim) isSlowMessage(m *trace.Message) bool {
 	}
 	return s.SnapshotPadding() > 0 && isSnapshot(m) // Thousands of small chunks are slow, too.
 }
-
-// mayBeChunk reports whether a request has a part of a snapshot, or has a content that raftcheck does not know.
-func mayBeChunk(m *trace.Message) bool {
-	return m.Request == nil && (m.Raft == nil || m.Raft.Kind == raftiface.MessageOther || isSnapshot(m))
-}
-
-// countChunk adds a request to the [Sim.SnapshotTraffic] of a node.
-func (n *node) countChunk(m *trace.Message) {
-	const smallChunk = 16 << 10
-	n.arrivals.Add(1)
-	previous := n.lastChunk.Swap(m.ContentID)
-	if previous == m.ContentID && m.Size <= smallChunk {
-		return
-	}
-	n.chunks.Add(1)
-	n.chunkBytes.Add(int64(m.Size))
-}
-
-// SnapshotTraffic counts the requests that a node has received with a snapshot or a part of one. Requests with an
-// unknown content count, too, even if they are heartbeats. A small chunk that arrives several times in a row counts
-// once, because that neither advances a transfer nor starts it over.
-func (s *Sim) SnapshotTraffic(node int) (messages, bytes int) {
-	return int(s.nodes[node].chunks.Load()), int(s.nodes[node].chunkBytes.Load())
-}
-
-// SnapshotArrivals counts the same requests as [Sim.SnapshotTraffic], including all repetitions.
-func (s *Sim) SnapshotArrivals(node int) int { return int(s.nodes[node].arrivals.Load()) }
 
 // receive records that a snapshot has arrived. A node ignores one that it has got before.
 func (n *node) receive(index int) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -436,11 +437,9 @@ const largeSnapshot = 200 << 10
 // waitForTransfer waits until a follower has a large snapshot. It gives up if no chunk arrives for a whole timeout, or
 // if chunks arrive too slowly. It also gives up if large messages have carried the snapshot too often.
 func waitForTransfer(c *cluster.Cluster, follower int, isOver func() bool) bool {
-	const leastRate = 320      // bytes per second: 32 with each heartbeat of the labs
 	const largeChunk = 2 << 10 // bytes; a smaller message may consist mostly of its header
 	const mostCopies = 6       // two snapshots, each chunk sent twice, and half as much again for the encoding
-	// The leader may compact its log meanwhile, and then sends a second snapshot.
-	end := c.Now() + timeout + 2*largeSnapshot/leastRate*time.Second
+	end := c.Now() + timeout + sim.MaxTransferTime(largeSnapshot)
 	messagesBefore, bytesBefore := c.SnapshotTraffic(follower)
 	for seen := messagesBefore; !c.Until(timeout, isOver); {
 		messages, bytes := c.SnapshotTraffic(follower)

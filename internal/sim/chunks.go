@@ -1,0 +1,74 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// Figure 13 lets a leader send a snapshot in chunks, and prescribes neither their size nor their rate. So a correct
+// transfer can outlast any fixed timeout, and waits have to follow its progress.
+
+// minTransferRate is the slowest snapshot transfer that raftcheck waits for, in bytes per second. It corresponds to 32
+// bytes with each heartbeat of the labs.
+const minTransferRate = 320
+
+// MaxTransferTime returns how long a follower may take to receive a snapshot of the given bytes in chunks. It allows
+// for two transfers, because the leader may compact its log during the first.
+func MaxTransferTime(bytes int) time.Duration {
+	return 2 * time.Duration(bytes) * time.Second / minTransferRate
+}
+
+// An arrival describes a request that may have advanced a snapshot transfer.
+type arrival struct {
+	at   time.Duration
+	size int // in bytes, including ballast
+}
+
+// transferProgress returns when a node last received a new chunk, or 0 if none has. Whole snapshots do not count. The
+// result is at most [MaxTransferTime] after begin, so that a transfer that keeps starting over misses its deadline.
+func (s *Sim) transferProgress(begin time.Duration) (at time.Duration) {
+	bytes := 0
+	for i := range s.nodes {
+		bytes = max(bytes, s.SnapshotSize(i)-s.SnapshotPadding())
+	}
+
+	whole := bytes + int(s.sizes.ballast.Load())
+	for _, n := range s.nodes {
+		if last := n.lastArrival.Load(); last != nil && last.size < whole/2 {
+			at = max(at, last.at)
+		}
+	}
+	return min(at, begin+MaxTransferTime(bytes))
+}
+
+// mayBeChunk reports whether a request has a part of a snapshot, or has a content that raftcheck does not know.
+func mayBeChunk(m *trace.Message) bool {
+	return m.Request == nil && (m.Raft == nil || m.Raft.Kind == raftiface.MessageOther || isSnapshot(m))
+}
+
+// countChunk adds a request to the [Sim.SnapshotTraffic] of a node.
+func (n *node) countChunk(at time.Duration, m *trace.Message) {
+	const smallChunk = 16 << 10
+	n.arrivals.Add(1)
+	previous := n.lastChunk.Swap(m.ContentID)
+	if previous == m.ContentID && m.Size <= smallChunk {
+		return
+	}
+	n.chunks.Add(1)
+	n.chunkBytes.Add(int64(m.Size))
+	if m.Raft == nil || isSnapshot(m) {
+		n.lastArrival.Store(&arrival{at: at, size: m.Size})
+	}
+}
+
+// SnapshotTraffic counts the requests that a node has received with a snapshot or a part of one. Requests with an
+// unknown content count, too, even if they are heartbeats. A small chunk that arrives several times in a row counts
+// once, because that neither advances a transfer nor starts it over.
+func (s *Sim) SnapshotTraffic(node int) (messages, bytes int) {
+	return int(s.nodes[node].chunks.Load()), int(s.nodes[node].chunkBytes.Load())
+}
+
+// SnapshotArrivals counts the same requests as [Sim.SnapshotTraffic], including all repetitions.
+func (s *Sim) SnapshotArrivals(node int) int { return int(s.nodes[node].arrivals.Load()) }
