@@ -10,12 +10,16 @@ import (
 
 // checkTailIsDiscarded gives an old leader a snapshot that ends among its uncommitted entries, and nothing after it.
 // The next AppendEntries would overwrite a tail that was wrongly kept, but a vote request shows it. The result is false
-// if there was no such request.
+// if the snapshot ended elsewhere, or there was no such request.
 func checkTailIsDiscarded(c *cluster.Cluster) (reached bool) {
 	common := c.Commit(c.Size())
 	stale := c.CheckOneLeader()
 	c.Disconnect(stale)
-	c.StartMany(stale, 4*interval)
+	tail := c.StartMany(stale, 4*interval)
+	if len(tail) == 0 {
+		return false
+	}
+	last := tail[len(tail)-1]
 	for range 2 * interval {
 		c.Commit(2)
 	}
@@ -38,7 +42,8 @@ func checkTailIsDiscarded(c *cluster.Cluster) (reached bool) {
 
 	c.Connect(stale)
 	c.Commit(c.Size())
-	return seen.hasCampaigned
+	endsInTail := seen.snapshot.Index < last.Index && seen.snapshot.Term > last.Term
+	return endsInTail && seen.hasCampaigned
 }
 
 func holdEntriesAfterSnapshot(c *cluster.Cluster, replica int) {
