@@ -1,21 +1,19 @@
 package libraries
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/mutants/libraries/trials"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
-// brokenGuarantees are bugs of etcd-io/raft for its adapter's monitor. Each name is a pattern for the expected message.
+// brokenGuarantees are bugs of etcd-io/raft that its adapter's monitor reports as failures.
 var brokenGuarantees = []textbookBug{
-	{
-		"MustSync is set only", "agreement/.*", "rawnode.go",
-		"entsnum != 0", "SWAP(OLD, true)",
-	},
 	{
 		"a Ready has a SoftState", "election/.*", "rawnode.go",
 		"rd.SoftState = &escapingSoftSt", "if !BUG { OLD }",
@@ -33,7 +31,7 @@ var brokenGuarantees = []textbookBug{
 		"pr.Next, r.maxMsgSize", "pr.Next, SWAP(r.maxMsgSize, noLimit)",
 	},
 	{
-		"MaxInflightBytes limit|a full window", "agreement/.*", "tracker/inflights.go",
+		"MaxInflightBytes limit", "agreement/.*", "tracker/inflights.go",
 		"in.bytes >= in.maxBytes", "SWAP(OLD, false)",
 	},
 	{
@@ -43,14 +41,6 @@ var brokenGuarantees = []textbookBug{
 	{
 		"a probe waits", "agreement/.*", "tracker/progress.go",
 		"pr.MsgAppFlowPaused = true", "if !BUG { OLD }",
-	},
-	{
-		"probes the last entry", "agreement/.*", "raft.go",
-		"m.GetLogTerm() > 0", "SWAP(OLD, false)",
-	},
-	{
-		"has missed a commit", "agreement/.*", "raft.go",
-		"pr.CanBumpCommit(r.raftLog.committed)", "SWAP(OLD, false)",
 	},
 	{
 		"after ReportSnapshot", "snapshot/.*", "raft.go",
@@ -65,16 +55,12 @@ var brokenGuarantees = []textbookBug{
 		"!force && inLease", "SWAP(OLD, false)",
 	},
 	{
-		"waits for ElectionTick|restarts the timeout", "election/.*", "raft.go",
+		"waits for ElectionTick", "election/.*", "raft.go",
 		"r.electionTimeout + globalRand", "SWAP(r.electionTimeout, 15) + globalRand",
 	},
 	{
 		"heartbeats are HeartbeatTick apart", "election/.*", "raft.go",
 		"r.heartbeatElapsed >= r.heartbeatTimeout", "SWAP(OLD, true)",
-	},
-	{
-		"too many voters reject", "election/.*", "quorum/majority.go",
-		"votedCnt+missing >= q", "SWAP(OLD, true)",
 	},
 	{
 		"ForgetLeader leaves", "election/.*", "raft.go",
@@ -84,13 +70,33 @@ var brokenGuarantees = []textbookBug{
 		"MsgTimeoutNow waits", "transfer/.*", "raft.go",
 		"pr.Match == r.raftLog.lastIndex()", "SWAP(OLD, true)",
 	},
+}
+
+// missingOptimizations are bugs of etcd-io/raft that the monitor reports as performance warnings.
+var missingOptimizations = []textbookBug{
+	{
+		"MustSync is set only", "agreement/.*", "rawnode.go",
+		"entsnum != 0", "SWAP(OLD, true)",
+	},
+	{
+		"probes the last entry", "agreement/.*", "raft.go",
+		"m.GetLogTerm() > 0", "SWAP(OLD, false)",
+	},
+	{
+		"has missed a commit", "agreement/.*", "raft.go",
+		"pr.CanBumpCommit(r.raftLog.committed)", "SWAP(OLD, false)",
+	},
+	{
+		"too many voters reject", "election/.*", "quorum/majority.go",
+		"votedCnt+missing >= q", "SWAP(OLD, true)",
+	},
 	{
 		"at most once", "reads/.*", "raft.go",
 		"r.pendingReadIndexMessages = nil", "if !BUG { OLD }",
 	},
 }
 
-// wrongAnswers are such bugs of hashicorp/raft.
+// wrongAnswers are bugs of hashicorp/raft that its adapter reports as failures.
 var wrongAnswers = []textbookBug{
 	{
 		"never answers the request", "agreement/.*", "raft.go",
@@ -110,19 +116,34 @@ var wrongAnswers = []textbookBug{
 	},
 }
 
-func TestEtcdMonitor(t *testing.T)     { testAdapterChecks(t, etcd, brokenGuarantees) }
-func TestHashicorpChecks(t *testing.T) { testAdapterChecks(t, hashicorp, wrongAnswers) }
+func TestEtcdMonitor(t *testing.T) {
+	testAdapterChecks(t, etcd, brokenGuarantees, missingOptimizations)
+}
 
-// testAdapterChecks requires that each bug fails with the message of a check in its library's adapter.
-func testAdapterChecks(t *testing.T, library target, bugs []textbookBug) {
+func TestHashicorpChecks(t *testing.T) {
+	testAdapterChecks(t, hashicorp, wrongAnswers, nil)
+}
+
+// testAdapterChecks requires that a library's adapter reports some bugs as failures and others as performance warnings.
+// The name of each bug is a part of the expected message.
+func testAdapterChecks(t *testing.T, library target, failures, warnings []textbookBug) {
 	testenv.Long(t, "it builds the library")
+	bugs := slices.Concat(failures, warnings)
 	b := buildWith(t, library, bugs)
 	for id, bug := range bugs {
 		t.Run(bug.name, func(t *testing.T) {
-			job := trials.Job{Form: b.forms[0], Trials: bug.trials(t, firstSeeds[0])}
+			mustFail := id < len(failures)
+			want := rules.Efficiency
+			if mustFail {
+				want = rules.NoPanic
+			}
+
+			// A bug may cause warnings before its failure, and those must not end the job.
+			job := trials.Job{Form: b.forms[0], Trials: bug.trials(t, firstSeeds[0]), MayBeSlow: mustFail}
 			for _, outcome := range b.run(t, job, id) {
-				if outcome.Run.Failed() {
-					require.Regexp(t, "the library .*("+bug.name+")", strings.Join(outcome.Run.Failure.What, "\n"))
+				if run := outcome.Run; run.Failed() {
+					require.Equal(t, want, run.Failure.Property, describe(run))
+					require.Regexp(t, "the library .*"+bug.name, strings.Join(run.Failure.What, "\n"))
 					return
 				}
 			}

@@ -103,6 +103,14 @@ func entersTerm(f *fixture)    { f.after.Term = new(term + 1) }
 func appends(f *fixture)       { f.after.lastIndex++ }
 func appliesChange(f *fixture) { f.changes++ }
 func sendsAgain(f *fixture)    { f.sent = append(f.sent, f.sent...) }
+func yieldsRole(f *fixture)    { f.ready.SoftState = &f.after.SoftState }
+func missesLeader(f *fixture)  { f.node.timers.unheard = electionTicks }
+
+func startsSnapshot(f *fixture) {
+	f.after.member(peer).State = snapshot
+	f.after.member(peer).PendingSnapshot = commit
+	sends(pb.MsgSnap, func(m *pb.Message) { m.Snapshot = snapshotAt(commit) })(f)
+}
 
 func hasUnappliedChange(f *fixture) {
 	f.node.log.entries[commit-f.node.log.base].lastChange = commit
@@ -112,9 +120,15 @@ func hasUnappliedChange(f *fixture) {
 func becomes(role raft.StateType) edit { return func(f *fixture) { f.after.RaftState = role } }
 func hasLead(id uint64) edit           { return func(f *fixture) { f.after.Lead = id } }
 func isInactive(id uint64) edit        { return func(f *fixture) { f.after.member(id).RecentActive = false } }
-func matches(index uint64) edit        { return func(f *fixture) { f.after.member(peer).Match = index } }
 func told(index uint64) edit           { return func(f *fixture) { f.node.followers[peer].commit = &index } }
 func yields(ready raft.Ready) edit     { return func(f *fixture) { f.ready = ready } }
+
+func matches(index uint64) edit {
+	return func(f *fixture) {
+		f.after.member(peer).Match = index
+		f.after.member(peer).Next = index + 1
+	}
+}
 
 func transfers(before, after uint64) edit {
 	return func(f *fixture) { f.before.LeadTransferee, f.after.LeadTransferee = before, after }

@@ -30,8 +30,8 @@ var defects = []defect{
 	fails("follows the leader", gets(pb.MsgHeartbeat), hasLead(third)),
 	fails("ForgetLeader", gets(pb.MsgForgetLeader)),
 	fails("new term knows no leader", entersTerm),
-	warns("forgets the leader", becomes(raft.StatePreCandidate)),
-	warns("remembers its leader", hasLead(raft.None)),
+	warns("forgets the leader", becomes(raft.StatePreCandidate), yieldsRole),
+	warns("remembers its leader", hasLead(raft.None), yieldsRole),
 	fails("votes for itself", becomes(raft.StateCandidate)),
 	fails("adopts the later term", gets(pb.MsgVoteResp, rejected, inTerm(term+1))),
 	fails("pre-vote changes neither", gets(pb.MsgPreVote), entersTerm),
@@ -42,13 +42,14 @@ var defects = []defect{
 	warns("within twice", ticks, func(f *fixture) { f.node.timers.eligible = 2 * electionTicks }),
 	fails("only a voter that has applied", ticks, sends(pb.MsgPreVote), hasUnappliedChange),
 	fails("waits for ElectionTick", ticks, sends(pb.MsgPreVote)),
-	warns("restarts the timeout", ticks, sends(pb.MsgPreVote)),
+	warns("restarts the timeout", ticks, sends(pb.MsgPreVote), missesLeader),
 	fails("exactly if PreVote", ticks, sends(pb.MsgVote), entersTerm),
 	fails("MsgTimeoutNow starts", gets(pb.MsgTimeoutNow)),
 	fails("override a live leader", gets(pb.MsgTimeoutNow), sends(pb.MsgVote)),
-	warns("too many voters", was(raft.StateCandidate), gets(pb.MsgVoteResp, rejected), becomes(raft.StateFollower)),
+	warns("too many voters",
+		was(raft.StateCandidate), gets(pb.MsgVoteResp, rejected), becomes(raft.StateFollower), yieldsRole),
 	fails("HeartbeatTick apart", leads, ticks),
-	warns("abandoned after", leads, transfers(peer, raft.None), ticks),
+	warns("abandoned after", leads, transfers(peer, raft.None), ticks, sends(pb.MsgHeartbeat)),
 	fails("TransferLeader starts", leads, gets(pb.MsgTransferLeader)),
 	warns("survives a change", leads, transfers(peer, raft.None), appliesChange),
 	fails("only a leadership transfer sends", leads, sends(pb.MsgTimeoutNow)),
@@ -71,16 +72,16 @@ var defects = []defect{
 	warns("missed a commit", leads, told(commit-1), gets(pb.MsgAppResp, at(last))),
 	warns("without news", leads, told(commit), gets(pb.MsgAppResp, at(last)), sends(pb.MsgApp)),
 
-	fails("less than Progress.Next", leads, matches(last)),
+	fails("less than Progress.Next", leads, func(f *fixture) { f.after.member(peer).Match = last }),
 	fails("itself as active", leads, isInactive(self)),
-	warns("new follower", becomes(raft.StateLeader)),
+	warns("new follower", leads, func(f *fixture) { f.before.RaftState = raft.StateCandidate }, yieldsRole),
 	fails("Match never decreases", leads, matches(commit-1)),
 	fails("replies counts as active", leads, gets(pb.MsgHeartbeatResp), isInactive(peer)),
 	warns("sent at once", leads, appends),
 	warns("full window", leads, sends(pb.MsgApp, carrying(1))),
 	warns("pauses only if", leads, func(f *fixture) { f.after.member(peer).MsgAppFlowPaused = true }),
 	warns("fill its window", leads, matches(commit+1)),
-	warns("lagging peer", leads, sends(pb.MsgSnap)),
+	warns("lagging peer", leads, startsSnapshot),
 	fails("only one snapshot", leads, moves(snapshot, snapshot), sends(pb.MsgSnap)),
 	fails("recorded in the Progress", leads, sends(pb.MsgSnap)),
 	fails("in flight pauses", leads, moves(snapshot, snapshot), sends(pb.MsgApp)),
@@ -100,7 +101,7 @@ var defects = []defect{
 
 	fails("does not replace", yields(raft.Ready{Snapshot: snapshotAt(last)})),
 	fails("no gaps", yields(raft.Ready{Entries: entries(last+2, 1)})),
-	warns("saved only once", yields(raft.Ready{Entries: entries(last, 1)})),
+	warns("saved only once", yields(raft.Ready{Entries: entries(last, 1), MustSync: true})),
 	fails("has a SoftState", hasLead(raft.None)),
 	fails("has a HardState", entersTerm),
 	fails("MustSync is set for", entersTerm),
@@ -130,21 +131,35 @@ var defects = []defect{
 func TestDefectsAreReported(t *testing.T) {
 	for _, d := range defects {
 		t.Run(d.message, func(t *testing.T) {
-			f := newFixture(t)
-			report := func(format string, args ...any) {
-				if strings.Contains(fmt.Sprintf(format, args...), d.message) {
-					panic(d.message) // Later checks may rely on this one.
-				}
-			}
-
-			// A defect may break other checks, too.
-			f.node.failf, f.node.warnf = report, t.Logf
 			if d.isWarning {
-				f.node.failf, f.node.warnf = t.Logf, report
+				testWarning(t, d)
+			} else {
+				testFailure(t, d)
 			}
-			require.PanicsWithValue(t, d.message, func() { f.check(d.edits...) })
 		})
 	}
+}
+
+// testFailure requires that a defect fails its check. It may fail earlier ones, too.
+func testFailure(t *testing.T, d defect) {
+	f := newFixture(t)
+	f.node.warnf = t.Logf
+	f.node.failf = func(format string, args ...any) {
+		if strings.Contains(fmt.Sprintf(format, args...), d.message) {
+			panic(d.message) // Later checks may rely on this one.
+		}
+	}
+	require.PanicsWithValue(t, d.message, func() { f.check(d.edits...) })
+}
+
+// testWarning requires that a defect causes its warning, and that no check takes it for a failure.
+func testWarning(t *testing.T, d defect) {
+	var warnings strings.Builder
+	f := newFixture(t)
+	f.node.warnf = func(format string, args ...any) { fmt.Fprintf(&warnings, format+"\n", args...) }
+	f.node.failf = t.Errorf
+	f.check(d.edits...)
+	require.Contains(t, warnings.String(), d.message)
 }
 
 func TestIdleNodesPass(t *testing.T) {
@@ -166,15 +181,15 @@ func TestEachCheckHasADefect(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
 
-	checks := 0
+	unused := slices.Clone(defects)
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for _, match := range call.FindAllStringSubmatch(string(source), -1) {
-			checks++
-			isFor := func(d defect) bool { return strings.Contains(match[1], d.message) }
-			require.True(t, slices.ContainsFunc(defects, isFor), "no defect for %q", match[1])
+			i := slices.IndexFunc(unused, func(d defect) bool { return strings.Contains(match[1], d.message) })
+			require.NotEqual(t, -1, i, "no defect for %q", match[1])
+			unused = slices.Delete(unused, i, i+1)
 		}
 	}
-	require.Equal(t, len(defects), checks)
+	require.Empty(t, unused)
 }
