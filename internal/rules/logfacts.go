@@ -45,8 +45,8 @@ func receivedSuccessorsLog(v *failureTrace) bool {
 	return slices.ContainsFunc(v.InvolvedReplicas(), func(replica int) bool {
 		return slices.ContainsFunc(v.receivedBy(replica), func(x *exchange) bool {
 			term := v.status[replica].Term // Another deposed leader may have raised it since the request.
-			isTimely := x.ownTerm <= x.Term && x.Term <= term
-			return x.carriesLog() && isTimely && lastOf(&x.Message).Term > term && v.isFromSuccessor(x.message)
+			mayBeStored := x.carriesLog() && x.ownTerm <= x.Term && x.Term <= term && !x.isRejected()
+			return mayBeStored && lastOf(&x.Message).Term > term && v.isFromSuccessor(x.message)
 		})
 	})
 }

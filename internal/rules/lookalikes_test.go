@@ -46,6 +46,42 @@ func TestHeartbeatMustPrecedeReplication(t *testing.T) {
 	assert.False(t, holds(2), "an established leader has not stepped down")
 }
 
+// Replica 2 applies an entry of term 3 while it is in an earlier term. The deposed replica 0 may be to blame.
+func TestFollowerMustHaveTakenSuccessorsLog(t *testing.T) {
+	type step func(*script)
+	written := entry(2, 3)
+	replicate := func(from, to, term int, reply *trace.Message) step {
+		return func(s *script) { s.request(from, to, appendEntries(term, Entry{}, 0, 1, written.Term), reply) }
+	}
+	depose := replicate(1, 0, 3, yes(3))
+	forward := func(reply *trace.Message) step { return replicate(0, 2, 1, reply) }
+	sendOwnLog := func(s *script) { s.request(0, 2, appendEntries(1, Entry{}, 0, 1), yes(1)) }
+	enterTerm2 := func(s *script) { s.showState(2, 2, false) }
+
+	holds := func(finalTerm int, steps ...step) bool {
+		s := elected()
+		s.elect(1, 3, entry(1, 1), 3, 4)
+		s.acceptCommand(1, written)
+		for _, play := range steps {
+			play(s)
+		}
+		s.command(trace.Applied, 2, describeEntry(written), written)
+		s.showState(2, finalTerm, false)
+
+		r := s.failing(TermUpdate)
+		assert.Contains(t, r.InvolvedReplicas(), 2)
+		return hasFact(r, raftiface.FactSendsSuccessorsLog)
+	}
+	assert.True(t, holds(1, depose, forward(yes(1))))
+	assert.True(t, holds(1, depose, forward(nil)), "the follower may apply the entry before it replies")
+	assert.True(t, holds(2, depose, forward(yes(1))), "its term has risen since, but not to that of the entry")
+	assert.False(t, holds(1, depose, forward(no(1))), "it has rejected the request")
+	assert.False(t, holds(2, depose, enterTerm2, forward(nil)), "it had to reject the request")
+	assert.False(t, holds(1, depose, replicate(0, 2, 2, nil)), "it had to adopt the term of the request")
+	assert.False(t, holds(1, depose, sendOwnLog), "the request has no entry of a later term")
+	assert.False(t, holds(1, forward(yes(1))), "the sender has not heard from its successor")
+}
+
 func TestNonVotersMustBeKnownToTheReader(t *testing.T) {
 	holds := func(asked int, isRefused bool) bool {
 		s := elected()
