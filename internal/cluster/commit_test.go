@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -58,6 +60,53 @@ func TestStartIsOvertaken(t *testing.T) {
 			})
 			require.Equal(t, rules.Claim, result.Failure.Property, result.Failure)
 			require.Equal(t, []checker.Outcome{test.outcome}, got)
+		})
+	}
+}
+
+// resigningRaft is a Raft that stops leading as soon as it has accepted a command. It has no successor.
+type resigningRaft struct {
+	*fakeRaft
+	hasResigned atomic.Bool
+}
+
+func (r *resigningRaft) Start(command any) (index, term int, isLeader bool) {
+	r.hasResigned.Store(true)
+	return r.fakeRaft.Start(command)
+}
+
+func (r *resigningRaft) GetState() (term int, isLeader bool) {
+	term, isLeader = r.fakeRaft.GetState()
+	return term, isLeader && !r.hasResigned.Load()
+}
+
+func TestCommandIsAppliedWhileThereIsNoLeader(t *testing.T) {
+	for name, test := range map[string]struct {
+		outage time.Duration // of replica 2
+		index  int
+		ending rules.Property
+	}{
+		"in time":  {outage: commitTimeout / 2, index: 1, ending: rules.Claim},
+		"too late": {outage: 10 * commitTimeout, ending: rules.CatchUpLiveness},
+	} {
+		t.Run(name, func(t *testing.T) {
+			impl, fakes := fakeImplementation(), &fakeCluster{}
+			impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+				return &resigningRaft{fakeRaft: fakes.newRaft(env)}, nil
+			}
+
+			index := 0
+			result := Run(t, configFor(impl), 0, func(c *Cluster) {
+				for _, from := range c.Others(2) {
+					link := c.Network().Link(from, 2)
+					link.Cut()
+					c.Network().After(test.outage, link.Heal)
+				}
+				index = c.Commit(c.Size())
+				c.Check(false, "the end")
+			})
+			require.Equal(t, test.ending, result.Failure.Property, result.Failure)
+			require.Equal(t, test.index, index)
 		})
 	}
 }
