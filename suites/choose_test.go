@@ -11,6 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites/chaos"
@@ -89,5 +90,8 @@ func TestWarnfDoesNotEndTheRun(t *testing.T) {
 		require.Equal(t, rules.Efficiency, run.Failure.Property)
 		require.Equal(t, []string{"replica 0 reports: start 1 is slow"}, run.Failure.What)
 		require.Greater(t, starts, reboot.Replicas, "the run continues after a warning")
+
+		excuse := worker.New(t, scenario.Raft(impl), "none", reboot).ReasonToIgnore(run.Failure, 1)
+		require.Equal(t, efficient, excuse == "", "the warning fails only a Raft that sets Efficient")
 	}
 }
