@@ -316,7 +316,7 @@ func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
 // accepts commands again. It reports whether the leader has kept its leadership.
 func (c *Cluster) checkAbortsTransfer(leader, term int, absent []int) (stays bool) {
 	timeout := c.probeTimeout()
-	aborted := c.Eventually(timeout, func() bool {
+	aborted := c.NewRoleDeadline(timeout).Await(func() bool {
 		_, ok := c.Start(leader)
 		return ok || !c.Leads(leader, term)
 	})

@@ -78,7 +78,7 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 		among = c.AllConnected()
 	}
 
-	found := c.Eventually(c.AfterOutage(c.ElectionTimeout()), func() bool {
+	found := c.NewRoleDeadline(c.AfterOutage(c.ElectionTimeout())).Await(func() bool {
 		newest, newestTerm := c.newestLeader(among)
 		leader = newest
 		return newest >= 0 && newestTerm > term
@@ -121,7 +121,7 @@ func (c *Cluster) CheckNoLeader(among ...int) {
 // a format for args that completes the phrase "is still leader, 2s after", such as "it was disconnected".
 func (c *Cluster) CheckStepsDown(leader, term int, since string, args ...any) {
 	hasSteppedDown := func() bool { return !c.IsLeader(leader) || c.Term(leader) > term }
-	steppedDown := c.Eventually(c.ElectionTimeout(), hasSteppedDown)
+	steppedDown := c.NewRoleDeadline(c.ElectionTimeout()).Await(hasSteppedDown)
 	c.CheckProgress(steppedDown, "replica %d is still leader of term %d, %v after "+since,
 		append([]any{leader, term, c.ElectionTimeout()}, args...)...)
 }

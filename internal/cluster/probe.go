@@ -295,7 +295,7 @@ func (c *Cluster) checkVoterLeads() {
 		_, newest := c.newestLeader(c.Others()) // A removed replica may never hear from its successor.
 		return c.Members().Votes(leader) || !c.Leads(leader, term) || newest > term
 	}
-	steppedDown := c.Eventually(timeout, isResolved)
+	steppedDown := c.NewRoleDeadline(timeout).Await(isResolved)
 	c.CheckProgress(steppedDown,
 		"replica %d is still leader after %v without faults, although the members are %v", leader, timeout, c.Members())
 }

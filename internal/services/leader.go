@@ -27,7 +27,7 @@ func (c *Services) LeaderOf(group int) (leader int, ok bool) {
 // time, the scenario fails. If no message names a leader, it returns any other server: perhaps the messages
 // cannot be read, or the first term is 0.
 func (c *Services) WaitForLeader(except ...int) (leader int) {
-	elected := c.Eventually(c.ElectionTimeout(), func() (ok bool) {
+	elected := c.NewRoleDeadline(c.ElectionTimeout()).Await(func() (ok bool) {
 		leader, ok = c.Leader()
 		return ok && !slices.Contains(except, leader)
 	})

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -17,30 +18,46 @@ const minTransferRate = 320
 // MaxTransferTime returns how long a follower may take to receive a snapshot of the given bytes in chunks. It allows
 // for two transfers, because the leader may compact its log during the first.
 func MaxTransferTime(bytes int) time.Duration {
-	return 2 * time.Duration(bytes) * time.Second / minTransferRate
+	const limit = 25 * time.Minute // well below the time limit of a run
+	return min(limit, 2*time.Duration(bytes)*time.Second/minTransferRate)
 }
 
 // An arrival describes a request that may have advanced a snapshot transfer.
 type arrival struct {
-	at   time.Duration
-	size int // in bytes, including ballast
+	at        time.Duration
+	from      int  // a node in the receiver's cluster
+	size      int  // in bytes, including ballast
+	isDecoded bool // The request is known to be an InstallSnapshot.
 }
 
 // transferProgress returns when a node last received a new chunk, or 0 if none has. Whole snapshots do not count. The
 // result is at most [MaxTransferTime] after begin, so that a transfer that keeps starting over misses its deadline.
 func (s *Sim) transferProgress(begin time.Duration) (at time.Duration) {
-	bytes := 0
-	for i := range s.nodes {
-		bytes = max(bytes, s.SnapshotSize(i)-s.SnapshotPadding())
-	}
-
-	whole := bytes + int(s.sizes.ballast.Load())
 	for _, n := range s.nodes {
-		if last := n.lastArrival.Load(); last != nil && last.size < whole/2 {
-			at = max(at, last.at)
+		last := n.lastArrival.Load()
+		if last == nil {
+			continue
+		}
+
+		bytes := max(0, s.SnapshotSize(last.from)-s.SnapshotPadding())
+		isChunk := last.size < (bytes+int(s.sizes.ballast.Load()))/2
+		if !last.isDecoded { // It may be a heartbeat, so the receiver must at least have an older snapshot.
+			isChunk = last.size < bytes/2 && s.SnapshotSize(n.number) < s.SnapshotSize(last.from)
+		}
+		if isChunk {
+			at = max(at, min(last.at, begin+MaxTransferTime(bytes)))
 		}
 	}
-	return min(at, begin+MaxTransferTime(bytes))
+	return at
+}
+
+// arePeers reports whether two nodes are replicas of the same cluster.
+func (s *Sim) arePeers(a, b int) bool {
+	groups := s.system.Rules.Groups
+	if groups == nil {
+		return max(a, b) < s.Size()
+	}
+	return slices.ContainsFunc(groups, func(g []int) bool { return slices.Contains(g, a) && slices.Contains(g, b) })
 }
 
 // mayBeChunk reports whether a request has a part of a snapshot, or has a content that raftcheck does not know.
@@ -49,8 +66,10 @@ func mayBeChunk(m *trace.Message) bool {
 }
 
 // countChunk adds a request to the [Sim.SnapshotTraffic] of a node.
-func (n *node) countChunk(at time.Duration, m *trace.Message) {
+func (s *Sim) countChunk(e trace.Event) {
 	const smallChunk = 16 << 10
+	n := s.nodes[e.To]
+	m := e.Message
 	n.arrivals.Add(1)
 	previous := n.lastChunk.Swap(m.ContentID)
 	if previous == m.ContentID && m.Size <= smallChunk {
@@ -58,8 +77,10 @@ func (n *node) countChunk(at time.Duration, m *trace.Message) {
 	}
 	n.chunks.Add(1)
 	n.chunkBytes.Add(int64(m.Size))
-	if m.Raft == nil || isSnapshot(m) {
-		n.lastArrival.Store(&arrival{at: at, size: m.Size})
+
+	// Forwarded proposals and reads are decoded as MessageOther, and must not extend deadlines.
+	if (m.Raft == nil || isSnapshot(m)) && s.arePeers(e.From, e.To) {
+		n.lastArrival.Store(&arrival{at: e.At, from: e.From, size: m.Size, isDecoded: isSnapshot(m)})
 	}
 }
 

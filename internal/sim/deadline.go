@@ -12,12 +12,22 @@ type Deadline struct {
 	begin   time.Duration
 	timeout time.Duration // as first requested
 	end     time.Duration // at least begin+timeout; never decreases
+
+	ignoresChunks bool
 }
 
 // NewDeadline returns a deadline that is a timeout from now.
 func (s *Sim) NewDeadline(timeout time.Duration) *Deadline {
 	now := s.Now()
 	return &Deadline{sim: s, begin: now, timeout: timeout, end: now + timeout}
+}
+
+// NewRoleDeadline is NewDeadline for an election or a step-down. These never wait for a snapshot, so chunks do not
+// extend the deadline.
+func (s *Sim) NewRoleDeadline(timeout time.Duration) *Deadline {
+	d := s.NewDeadline(timeout)
+	d.ignoresChunks = true
+	return d
 }
 
 // Left returns the remaining time, which is not positive if the deadline was missed. When the time is up in a
@@ -30,7 +40,9 @@ func (d *Deadline) Left() time.Duration {
 		if drained := d.sim.relieveCongestion(d.begin); drained > d.begin {
 			d.end = max(d.end, drained+d.timeout)
 		}
-		d.end = max(d.end, d.sim.transferProgress(d.begin)+d.timeout)
+		if !d.ignoresChunks {
+			d.end = max(d.end, d.sim.transferProgress(d.begin)+d.timeout)
+		}
 	}
 	return d.end - now
 }

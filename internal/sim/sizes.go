@@ -181,7 +181,7 @@ func (s *Sim) observeSizes(e trace.Event) {
 			return
 		}
 		if mayBeChunk(m) {
-			s.nodes[e.To].countChunk(e.At, m)
+			s.countChunk(e)
 		}
 		if isSnapshot(m) {
 			s.nodes[e.To].receive(m.Raft.Last.Index)

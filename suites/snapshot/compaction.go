@@ -215,7 +215,8 @@ func conflictAtSnapshot(c *cluster.Cluster) {
 	c.RequireInstall()
 
 	if installs.canRead() {
-		c.Require(stage(c, checkTailIsDiscarded), "no replica requested votes just after a conflicting snapshot")
+		c.Require(stage(c, checkTailIsDiscarded),
+			"no replica requested votes just after a snapshot that ended among its uncommitted entries")
 	}
 }
 
