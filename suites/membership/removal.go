@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // removedNeverLeads lets leaders remove themselves. A leader that has applied its
@@ -31,25 +32,45 @@ func removedNeverLeads(c *cluster.Cluster) {
 	c.Require(reached, "no leader applied its own removal")
 }
 
-// leavingLeader asks the leader of four voters to remove itself while it reaches only one follower. Those two are a
-// majority of neither configuration, so it does not matter when the new one takes effect. They only look like two of
-// three if the leader counts itself.
+// leavingLeader lets the leader of four voters give up its vote, by removal and by demotion to a learner.
 func leavingLeader(c *cluster.Cluster) {
+	accepted := leaveInMinority(c, raftiface.Membership.Without)
+	c.Require(accepted, "the leader did not accept its own removal")
+
+	if c.Features().Learners {
+		accepted = leaveInMinority(c, raftiface.Membership.WithLearner)
+		c.Require(accepted, "the leader did not accept its own demotion")
+	}
+}
+
+// leaveInMinority asks the leader to leave the voters while it reaches only one follower. Those two are a majority of
+// neither configuration, so it does not matter when the new one takes effect. They only look like two of three if the
+// leader counts itself.
+func leaveInMinority(c *cluster.Cluster, leave func(raftiface.Membership, int) raftiface.Membership) (accepted bool) {
 	all := voters(0, 1, 2, 3)
+	c.Change(all)
 	c.CommitOnMembers()
 	leader := c.CheckOneLeader()
 	others := c.Others(leader)
+	to := leave(all, leader)
 
 	c.Partition([]int{leader, others[0]})
-	accepted := c.AskChange(leader, voters(others...))
+	c.HoldLink(others[0], leader) // The command must still be pending when the change begins.
+	pending, started := c.Start(leader)
+	accepted = c.AskChange(leader, to)
+	c.ReleaseLink(others[0], leader)
+
 	c.Sleep(c.ElectionTimeout())
 	c.Check(c.Members().Equal(all),
-		"the removal of leader %d was applied, although only follower %d can have stored it. "+
-			"That needs two of the remaining voters %v; the leader must not count itself", leader, others[0], others)
+		"the change to %v was applied, although only leader %d and follower %d can have stored it. "+
+			"That needs two of the remaining voters; the leader must not count itself", to, leader, others[0])
+	if started {
+		c.CheckNotApplied(pending, c.Heartbeat())
+	}
 
 	c.Heal()
 	c.CommitOnMembers()
-	c.Require(accepted, "the leader did not accept its own removal")
+	return accepted
 }
 
 // leaderIsNeeded requests that a disconnected leader removes itself. Then it reconnects

@@ -64,7 +64,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "LeavingLeader",
-			Claim:    "A leader that removes itself does not count itself towards the majority of the new voters.",
+			Claim:    "A leader that removes or demotes itself does not count towards the majority of the new voters.",
 			Paper:    "§6",
 			Replicas: 4, Members: 4,
 			Needs: single,

@@ -1,6 +1,7 @@
 package reads
 
 import (
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
@@ -207,6 +208,48 @@ func newVotersConfirm(c *cluster.Cluster) {
 	without(c, func(leader int) bool {
 		return c.AskChange(leader, raftiface.Membership{Voters: []int{leader, 3, 4}})
 	})
+}
+
+// leavingLeaderConfirms lets the leader of four voters send its removal to all followers, and then reach only one.
+// If a configuration takes effect when it is appended, the other two elect a new leader, which accepts writes while
+// clients read from the old one. Otherwise neither side has a quorum.
+func leavingLeaderConfirms(c *cluster.Cluster) {
+	all := raftiface.AllVoters(c.Size())
+	w := startReadersAt(c, 8)
+	reached := false
+	for range 6 {
+		c.Change(all)
+		c.CommitOnMembers()
+		old := c.CheckOneLeader()
+		w.putTo(old)
+		near := c.NextAfter(old, 1)
+		far := c.Others(old, near)
+		for _, i := range far {
+			c.HoldLink(i, old)
+		}
+		accepted := c.AskChange(old, all.Without(old))
+		reached = reached || accepted
+		c.Sleep(c.Heartbeat() / 5)
+
+		c.Partition([]int{old, near}, far)
+		c.Until(c.ElectionTimeout(), func() bool { return slices.ContainsFunc(far, c.IsLeader) })
+		w.readFrom(old)
+		c.Sleep(c.Heartbeat() / 5)
+		for _, i := range far {
+			if c.IsLeader(i) {
+				w.putManyTo(i, 4)
+			}
+		}
+		w.pauseReaders()
+
+		for _, i := range far {
+			c.ReleaseLink(i, old)
+		}
+		c.Heal()
+		c.CommitOnMembers()
+	}
+	w.stop()
+	c.Require(reached, "no leader accepted its own removal")
 }
 
 // without separates a leader and the replicas 3 and 4 from the other voters several times.

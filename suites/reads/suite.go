@@ -185,6 +185,14 @@ var Suite = scenario.Suite{
 			Run:   newVotersConfirm,
 		},
 		{
+			Name:     "LeavingLeaderConfirms",
+			Claim:    "A leader that removes itself and reaches a minority of the new voters returns no old values.",
+			Paper:    "thesis §6.4, §4.2.2",
+			Replicas: 4, Members: 4,
+			Needs: raftiface.Features{ReadIndex: true, Membership: true},
+			Run:   leavingLeaderConfirms,
+		},
+		{
 			Name:     "AfterFailedTransfer",
 			Claim:    "A leader that gives up on a transfer of leadership answers reads again.",
 			Paper:    "thesis §6.4, §3.10",
