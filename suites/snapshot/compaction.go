@@ -215,7 +215,9 @@ func conflictAtSnapshot(c *cluster.Cluster) {
 	c.RequireInstall()
 
 	if installs.canRead() {
-		c.Require(stage(c, checkTailIsDiscarded),
+		earlier := stage(c, stageEarlierTail)
+		later := stage(c, stageLaterTail)
+		c.Require(earlier || later,
 			"no replica requested votes just after a snapshot that ended among its uncommitted entries")
 	}
 }

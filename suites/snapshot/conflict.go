@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"slices"
+
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -8,21 +10,56 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// checkTailIsDiscarded gives an old leader a snapshot that ends among its uncommitted entries, and nothing after it.
-// The next AppendEntries would overwrite a tail that was wrongly kept, but a vote request shows it. The result is false
-// if the snapshot ended elsewhere, or there was no such request.
-func checkTailIsDiscarded(c *cluster.Cluster) (reached bool) {
-	common := c.Commit(c.Size())
+// stageEarlierTail leaves a deposed leader with uncommitted entries of an earlier term than the next snapshot's.
+func stageEarlierTail(c *cluster.Cluster) (reached bool) {
 	stale := c.CheckOneLeader()
 	c.Disconnect(stale)
 	tail := c.StartMany(stale, 4*interval)
+	for range 2*interval - 1 {
+		c.Commit(2)
+	}
+	return checkTailIsDiscarded(c, tail)
+}
+
+// stageLaterTail leaves a deposed leader with uncommitted entries of a later term than the next snapshot's. As in
+// Figure 8, its predecessor returns and commits its own old entries.
+func stageLaterTail(c *cluster.Cluster) (reached bool) {
+	first := c.CheckOneLeader()
+	c.Disconnect(first)
+	c.StartMany(first, 2*interval+c.Rand.IntN(interval)) // The count decides in which term the last snapshot ends.
+
+	others := c.Others(first)
+	for _, i := range others {
+		c.BlockTo(i, "entries", func(_ int, m *trace.Message) bool { return hasEntries(m) })
+	}
+	winner := -1
+	elected := c.Until(c.ElectionTimeout(), func() bool {
+		winner = slices.IndexFunc(others, c.IsLeader)
+		return winner >= 0
+	})
+	if !elected {
+		return false
+	}
+
+	stale := others[winner]
+	c.Disconnect(stale)
+	tail := c.StartMany(stale, 4*interval)
+	c.Unblock(sim.Lose)
+	c.Connect(first)
+	return checkTailIsDiscarded(c, tail)
+}
+
+// checkTailIsDiscarded gives a disconnected replica a snapshot that ends among its uncommitted entries, and nothing
+// after it. The next AppendEntries would overwrite a tail that was wrongly kept, but a vote request shows it. The
+// result is false if the snapshot ended elsewhere, or there was no such request.
+func checkTailIsDiscarded(c *cluster.Cluster, tail []cluster.Proposal) (reached bool) {
+	committed := c.Commit(2)
 	if len(tail) == 0 {
 		return false
 	}
-	last := tail[len(tail)-1]
-	for range 2 * interval {
-		c.Commit(2)
-	}
+	stale := tail[0].Replica
+	common := tail[0].Index - 1
+	tailEnd := tail[len(tail)-1].Index
 
 	w := &tailWatcher{replica: stale, common: common}
 	c.Observer().Subscribe(w.record)
@@ -31,29 +68,50 @@ func checkTailIsDiscarded(c *cluster.Cluster) (reached bool) {
 	c.Until(c.Timeout(), func() bool { return c.Applied(stale) > common })
 	c.Disconnect(stale)
 	c.Unblock(sim.Deliver)
-	c.Sleep(c.ElectionTimeout())
 
-	seen := rules.Ask(c.Observer(), func(*rules.Checker) tailWatcher { return *w })
-	c.Check(!seen.hasCampaigned || seen.last.Term >= seen.snapshot.Term,
-		"replica %d installed a snapshot up to entry %d (term %d), but then requested votes with a log that ends with "+
-			"entry %d (term %d). If the entry at the snapshot's index has another term, InstallSnapshot must discard "+
-			"the whole log (Figure 13, step 7). Otherwise the replica votes for candidates that lack committed entries",
-		stale, seen.snapshot.Index, seen.snapshot.Term, seen.last.Index, seen.last.Term)
+	checkVoteRequests := func(when string) (endsInTail bool) {
+		c.Sleep(c.ElectionTimeout())
+		seen := rules.Ask(c.Observer(), func(*rules.Checker) tailWatcher { return w.take() })
+		if len(seen.logEnds) == 0 || c.Applied(stale) <= common {
+			return false
+		}
+
+		// One clean request is enough, because the others may be retries from before the snapshot.
+		isTailLongest := tailEnd > max(committed, c.Applied(stale))
+		isClean := func(end raftiface.EntryID) bool {
+			return end.Term >= seen.snapshot.Term && (end.Index != tailEnd || !isTailLongest)
+		}
+		last := seen.logEnds[len(seen.logEnds)-1]
+		c.Check(slices.ContainsFunc(seen.logEnds, isClean),
+			"replica %d installed a snapshot up to entry %d (term %d), but %s it requested votes with a log that ends "+
+				"with entry %d (term %d). If the entry at the snapshot's index has another term, InstallSnapshot must "+
+				"discard the whole log, in memory and on disk (Figure 13, step 7). Otherwise elections compare the "+
+				"wrong logs", stale, seen.snapshot.Index, seen.snapshot.Term, when, last.Index, last.Term)
+		return seen.snapshot.Index < tailEnd
+	}
+
+	reached = checkVoteRequests("then")
+	if reached {
+		c.Reboot(stale)
+		c.Disconnect(stale)
+		rules.Ask(c.Observer(), func(*rules.Checker) tailWatcher { return w.take() })
+		checkVoteRequests("after a restart")
+	}
 
 	c.Connect(stale)
 	c.Commit(c.Size())
-	endsInTail := seen.snapshot.Index < last.Index && seen.snapshot.Term > last.Term
-	return endsInTail && seen.hasCampaigned
+	return reached
+}
+
+func hasEntries(m *trace.Message) bool {
+	return isKind(m, raftiface.MessageAppendEntries) && len(m.Raft.Entries) > 0
 }
 
 func holdEntriesAfterSnapshot(c *cluster.Cluster, replica int) {
 	gotSnapshot := false
 	c.BlockTo(replica, "the entries after a snapshot", func(_ int, m *trace.Message) bool {
-		if m.Raft == nil {
-			return false
-		}
-		gotSnapshot = gotSnapshot || m.Raft.Kind == raftiface.MessageInstallSnapshot
-		return gotSnapshot && m.Raft.Kind == raftiface.MessageAppendEntries && len(m.Raft.Entries) > 0
+		gotSnapshot = gotSnapshot || isKind(m, raftiface.MessageInstallSnapshot)
+		return gotSnapshot && hasEntries(m)
 	})
 }
 
@@ -62,11 +120,16 @@ type tailWatcher struct {
 	replica int
 	common  int // snapshots up to this index do not count
 
-	snapshot      raftiface.EntryID // the last entry of the oldest snapshot that has arrived, or zero
-	hasInstalled  bool              // the service has received that snapshot or a later one
-	hasCampaigned bool              // the replica has requested a vote or a pre-vote since
-	// last is the most up-to-date log in those requests, some of which may be retries from before the snapshot.
-	last raftiface.EntryID
+	snapshot     raftiface.EntryID   // the last entry of the oldest snapshot that has arrived, or zero
+	hasInstalled bool                // the service has received that snapshot or a later one
+	logEnds      []raftiface.EntryID // the last entries in the replica's vote and pre-vote requests since then
+}
+
+// take returns a copy of the watcher, and forgets the requests so far.
+func (w *tailWatcher) take() tailWatcher {
+	seen := *w
+	w.logEnds = nil
+	return seen
 }
 
 func (w *tailWatcher) record(e trace.Event) {
@@ -93,8 +156,5 @@ func (w *tailWatcher) recordSent(m *raftiface.Message) {
 	if m == nil || m.Kind != raftiface.MessageRequestVote && m.Kind != raftiface.MessagePreVote {
 		return
 	}
-	w.hasCampaigned = true
-	if isUpToDate(m.Last, w.last) {
-		w.last = m.Last
-	}
+	w.logEnds = append(w.logEnds, m.Last)
 }
