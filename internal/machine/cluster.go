@@ -37,6 +37,8 @@ type Cluster struct {
 	temp     process.Temp // contains the directories of all machines
 	machines []*Machine   // the servers, followed by the machine of the clients
 
+	ownCPUBefore time.Duration // what this process had used when it created the cluster
+
 	// mu guards the fields below and all state of the machines. It is released during the callbacks of [Events].
 	mu              sync.Mutex
 	net             *labrpc.Network            // nil until the first process starts
@@ -46,6 +48,7 @@ type Cluster struct {
 	refusals        map[refusal]time.Duration // the virtual time at which each last happened
 	missedPowerLoss string                    // see [Cluster.MissedPowerLoss]
 	isClosed        bool
+	endedCPUTime    time.Duration // of the processes that have ended
 
 	clientDialedAt time.Duration   // see [Cluster.ClientDialedAt]
 	clientPorts    map[uint16]bool // the TCP ports of servers that the clients have dialed
@@ -70,13 +73,14 @@ func NewCluster(config Config) (*Cluster, error) {
 	}
 
 	c := &Cluster{
-		config:      config,
-		temp:        temp,
-		decoding:    newDecoding(config),
-		limits:      map[string]protocol.Impact{},
-		refusals:    map[refusal]time.Duration{},
-		clientPorts: map[uint16]bool{},
-		serverPorts: map[uint16]bool{},
+		config:       config,
+		temp:         temp,
+		ownCPUBefore: ownCPUTime(),
+		decoding:     newDecoding(config),
+		limits:       map[string]protocol.Impact{},
+		refusals:     map[refusal]time.Duration{},
+		clientPorts:  map[uint16]bool{},
+		serverPorts:  map[uint16]bool{},
 	}
 	for number := range config.Servers + 1 {
 		c.machines = append(c.machines, newMachine(c, number, base))
@@ -95,7 +99,7 @@ func (c *Cluster) Close() error {
 			in.hasEnded = true
 			in.pending = nil
 			m.instance = nil
-			in.process.close()
+			in.closeProcess()
 		}
 	}
 	return c.temp.Remove()

@@ -67,6 +67,20 @@ func (in *instance) checkCPU() *Exit {
 	return nil
 }
 
+// closeProcess kills the real process, and adds its CPU time to that of the cluster.
+func (in *instance) closeProcess() {
+	in.process.close()
+	in.cluster.endedCPUTime += in.process.cpuTime
+}
+
+// CPUTime returns the CPU time of a closed cluster: that of its servers, clients and supervisors, plus what the calling
+// process has used since [NewCluster].
+func (c *Cluster) CPUTime() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.endedCPUTime + ownCPUTime() - c.ownCPUBefore
+}
+
 // DescribeBusiest names the machine that has used the most CPU time. lasted is the virtual duration of the run.
 func (c *Cluster) DescribeBusiest(lasted time.Duration) string {
 	c.mu.Lock()

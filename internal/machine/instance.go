@@ -121,7 +121,7 @@ func (in *instance) destroy() {
 	in.pending = nil
 	in.Machine.instance = nil
 	in.cancelStep()
-	in.process.close()
+	in.closeProcess()
 	in.findUntrackedChanges()
 	for _, e := range in.remoteEndpoints() {
 		e.decoder.close()

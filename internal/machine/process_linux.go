@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/process"
 )
 
 // ErrUnsupported is nil if this machine can run whole programs. Otherwise it says what they need.
@@ -39,6 +40,7 @@ type osProcess struct {
 	outbox  protocol.Box
 	records []protocol.Record // an empty buffer that each step reuses
 
+	cpuTime    time.Duration // of the process and its descendants; complete after close
 	waited     time.Duration // the real time that the steps have taken
 	measured   time.Duration // the value of waited at the last memory check
 	isTooLarge bool          // the process was killed for exceeding [MaxMemory]
@@ -178,18 +180,34 @@ func (p *osProcess) pollDone(timeout time.Duration) bool {
 // reap waits for the process to exit, and returns its status.
 func (p *osProcess) reap() unix.WaitStatus {
 	var status unix.WaitStatus
+	var usage unix.Rusage
 	for {
-		_, err := unix.Wait4(p.pid, &status, 0, nil)
+		_, err := unix.Wait4(p.pid, &status, 0, &usage)
 		if err != unix.EINTR {
+			p.cpuTime = max(p.cpuTime, cpuTimeOf(&usage))
 			p.pid = 0
 			return status
 		}
 	}
 }
 
+// ownCPUTime returns the CPU time of this process, without its children.
+func ownCPUTime() time.Duration {
+	var usage unix.Rusage
+	unix.Getrusage(unix.RUSAGE_SELF, &usage) // fails only for invalid arguments
+	return cpuTimeOf(&usage)
+}
+
+func cpuTimeOf(usage *unix.Rusage) time.Duration {
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
 // close kills the process, and frees its memory. The data of its records are then no longer valid.
 func (p *osProcess) close() {
 	if p.pid > 0 {
+		if p.isSupervisor { // Nobody waits for the processes that die with its PID namespace, so wait4 misses them.
+			p.cpuTime = process.TreeCPU(p.pid)
+		}
 		unix.Kill(p.pid, unix.SIGKILL)
 		p.reap()
 	}

@@ -17,10 +17,13 @@ type osProcess struct {
 	inbox, outbox protocol.Box
 	records       []protocol.Record
 	output        []byte
+	cpuTime       time.Duration
 	waited        time.Duration
 	answer        bool
 	isSupervisor  bool
 }
+
+func ownCPUTime() time.Duration { return 0 }
 
 func tmpfsDir() string { return "" }
 

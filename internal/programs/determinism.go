@@ -19,9 +19,11 @@ func (r runner) runTwice(t *testing.T) *rules.Result {
 
 	r.config.Watch = nil
 	secondResult, second := r.run(t)
+	cpuTime := result.CPUTime + secondResult.CPUTime
 	if secondResult.Failure != nil {
 		result = secondResult
 	}
+	result.CPUTime = cpuTime
 	if result.Program == nil { // The second run was abandoned, or could not start.
 		return result
 	}

@@ -50,7 +50,7 @@ type runner struct {
 
 // run runs the scenario on new machines. It returns the checked result and, with logsSyscalls, the syscalls of the
 // supervised processes.
-func (r runner) run(t *testing.T) (*rules.Result, []machine.Call) {
+func (r runner) run(t *testing.T) (result *rules.Result, calls []machine.Call) {
 	config := r.simConfig()
 	// A process that computes without blocking stops virtual time. It gets half of the watchdog's real-time limit, so
 	// that the failure can name the process before the watchdog abandons the run.
@@ -69,7 +69,12 @@ func (r runner) run(t *testing.T) (*rules.Result, []machine.Call) {
 		f := &rules.Failure{Property: rules.Harness, What: []string{err.Error()}, External: true}
 		return &rules.Result{Replicas: config.Replicas, Failure: f, Trace: &trace.Log{}}, nil
 	}
-	defer machines.Close()
+	defer func() {
+		machines.Close()
+		if result != nil {
+			result.CPUTime = machines.CPUTime()
+		}
+	}()
 
 	// Only one goroutine or process runs at a time, so further CPUs would be woken in vain.
 	previousProcs := runtime.GOMAXPROCS(1)
@@ -87,7 +92,7 @@ func (r runner) run(t *testing.T) (*rules.Result, []machine.Call) {
 		InitialSize: cmp.Or(r.config.Members, r.config.Replicas),
 		IdleTimeout: idleTimeout,
 	})
-	result := p.Sim.Run(t, func() { r.steps(p.Sim, p) })
+	result = p.Sim.Run(t, func() { r.steps(p.Sim, p) })
 	p.Validator.CompleteResult(result)
 	return result, machines.Calls()
 }

@@ -33,6 +33,8 @@ type Result struct {
 	Combinations []Combination
 	// Program is nil unless the run has tested a whole program.
 	Program *ProgramEvidence
+	// CPUTime is the CPU time of all processes in a run of a whole program, and otherwise 0.
+	CPUTime time.Duration
 	// Injected has the faults that another run can leave out, also those that this run has left out.
 	Injected []Fault
 	// Delays has the waits of goroutines before they locked a mutex.

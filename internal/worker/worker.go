@@ -194,6 +194,7 @@ func (w Worker) summarize(result *rules.Result, o Options, seed uint64) results.
 	r := w.Result(seed, result.Replicas, result.Failure)
 	r.Choices = result.Choices
 	r.Virtual = result.Virtual
+	r.CPUTime = result.CPUTime
 	r.Messages = result.Messages
 	r.Bytes = result.Bytes
 	r.Commits = result.Commits
