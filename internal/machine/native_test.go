@@ -17,13 +17,19 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
+func requireTools(t *testing.T, names ...string) {
+	for _, name := range names {
+		if _, err := exec.LookPath(name); err != nil {
+			testenv.Missing(t, "this needs %s", name)
+		}
+	}
+}
+
 // compileNative returns the executable of a file in testdata/native. Only GCC has the nested functions
 // of the probes.
 func compileNative(t *testing.T, source string) string {
 	compiler := map[string]string{".c": "gcc", ".cc": "g++"}[filepath.Ext(source)]
-	if _, err := exec.LookPath(compiler); err != nil {
-		testenv.Missing(t, "this needs %s", compiler)
-	}
+	requireTools(t, compiler)
 	path := filepath.Join(t.TempDir(), "probe")
 	output, err := exec.Command(compiler, "-pthread", "-o", path, "testdata/native/"+source).CombinedOutput()
 	require.NoError(t, err, "%s", output)
@@ -73,9 +79,12 @@ func repeatedOutput(t *testing.T, path string, seed uint64, args ...string) stri
 }
 
 func TestSupervisorBehavesAsLinux(t *testing.T) {
-	const probes = "threads processes signals clocks timers polls tcp udp files mappings locks aio"
+	const probes = "threads processes signals clocks timers polls tcp udp files mappings locks aio scripts"
 	for _, probe := range strings.Fields(probes) {
 		t.Run(probe, func(t *testing.T) {
+			if probe == "scripts" {
+				requireTools(t, "ps", "pgrep", "pidof", "ss", "lsof")
+			}
 			path := compileNative(t, probe+".c")
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()

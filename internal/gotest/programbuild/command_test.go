@@ -66,6 +66,17 @@ func TestCommand(t *testing.T) {
 		requireFailure(t, r, rules.ServiceLiveness, "context deadline exceeded")
 		require.Regexp(t, `thread "server" .* has been in epoll_pwait for`, r.Failure.Detail)
 	})
+	t.Run("an Init that hangs has its threads", func(t *testing.T) {
+		hanging := afterScript(p, "", "")
+		hanging.Init = func(programiface.Node) []string { return []string{"-c", "sleep 1d"} }
+		r := storeRun{steps: kills}.on(t, hanging)
+		requireFailure(t, r, rules.ContractProgram, "has not exited")
+		require.Regexp(t, `thread "sleep" .* has been in clock_nanosleep for`, r.Failure.Detail)
+	})
+	t.Run("a start that needs a hidden file has no verdict", func(t *testing.T) {
+		r := storeRun{steps: kills}.on(t, afterScript(p, "cat /proc/interrupts || exit 1", ""))
+		requireFailure(t, r, rules.Unsimulated, "/proc/interrupts")
+	})
 	t.Run("a recovery that needs a missing call has no verdict", func(t *testing.T) {
 		testenv.NeedCommands(t, "ipcmk")
 		r := storeRun{steps: kills}.on(t, afterScript(p, "ipcmk --queue || test ! -e log || exit 1", ""))
@@ -102,9 +113,9 @@ func TestCommand(t *testing.T) {
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Greater(t, r.Program.ReproducedSyscalls, 1000)
 
-		// The name of a pipe has its real inode.
-		r = runScenario(t, afterScript(p, ": | readlink /proc/self/fd/0", ""), "NoFaults", 1)
+		// A symbolic link leads to the kernel's own file, which has the real time.
+		r = runScenario(t, afterScript(p, "ln -s /proc/uptime /tmp/up; grep . /tmp/up", ""), "NoFaults", 1)
 		require.Equal(t, 1, r.Program.DivergedSeeds)
-		require.Regexp(t, `does NOT repeat.* first call that differs is write of thread "readlink"`, r.Hints)
+		require.Regexp(t, `does NOT repeat.* first call that differs is write of thread "grep"`, r.Hints)
 	})
 }

@@ -25,9 +25,11 @@ type aioState struct {
 	completingCaller int64
 }
 
-// An aioContext holds the completions that the program has not collected, oldest first.
+// An aioContext is the state behind an aio_context_t.
 type aioContext struct {
-	events []ioEvent
+	events      []ioEvent // the completions that the program has not collected, oldest first
+	pending     int       // the requests that have not completed
+	isDestroyed bool
 }
 
 // sysIoSetup handles io_setup(nr_events, ctx_idp). In Linux, a context's ID is the address of a ring buffer, which
@@ -46,20 +48,39 @@ func sysIoSetup(t *thread) result {
 	return fromErrno(unix.EAGAIN)
 }
 
-// sysIoDestroy handles io_destroy(ctx_id).
+// aioContextArg returns the context in the first argument, or nil. A blocked syscall keeps its context, even if the ID
+// is reused meanwhile.
+func (t *thread) aioContextArg() *aioContext {
+	if t.call.aioContext == nil {
+		t.call.aioContext = t.sup.aio.contexts[t.arg(0)]
+	}
+	return t.call.aioContext
+}
+
+// sysIoDestroy handles io_destroy(ctx_id). It wakes the threads in io_getevents, and waits for the pending requests.
 func sysIoDestroy(t *thread) result {
-	if t.sup.aio.contexts[t.arg(0)] == nil {
+	ctx := t.aioContextArg()
+	if ctx == nil {
 		return fromErrno(unix.EINVAL)
 	}
-	delete(t.sup.aio.contexts, t.arg(0))
+	if !ctx.isDestroyed {
+		ctx.isDestroyed = true
+		delete(t.sup.aio.contexts, t.arg(0))
+		t.sup.sched.recheck = true
+	}
+
+	if ctx.pending > 0 {
+		t.block(wait{deadline: never, ready: func() bool { return ctx.pending == 0 }})
+		return blocked
+	}
 	return 0
 }
 
 // sysIoSubmit handles io_submit(ctx_id, nr, iocbpp). It stops at the first bad request, and only fails if no request
 // was submitted.
 func sysIoSubmit(t *thread) result {
-	ctx := t.sup.aio.contexts[t.arg(0)]
-	if ctx == nil {
+	ctx := t.aioContextArg()
+	if ctx == nil || ctx.isDestroyed {
 		return fromErrno(unix.EINVAL)
 	}
 
@@ -101,6 +122,7 @@ func (t *thread) submitAIO(ctx *aioContext, addr uint64) result {
 		r := complete()
 		s.aio.completingCaller = 0
 
+		ctx.pending--
 		ctx.events = append(ctx.events, ioEvent{data: cb.data, obj: addr, res: r})
 		s.sched.recheck = true
 		if eventFD != nil {
@@ -108,6 +130,7 @@ func (t *thread) submitAIO(ctx *aioContext, addr uint64) result {
 			eventFD.writeToHost(valueBytes(&increment))
 		}
 	}}
+	ctx.pending++
 	duration := devices.SyncDuration()
 	s.timers.set(completion, timerSetting{value: int64(duration)})
 	return 0
@@ -156,17 +179,17 @@ func (t *thread) startAIO(d *description, cb iocb) (complete func() result) {
 // sysIoGetevents handles io_getevents(ctx_id, min_nr, nr, events, timeout). After a timeout, it returns the events that
 // there are.
 func sysIoGetevents(t *thread) result {
-	ctx := t.sup.aio.contexts[t.arg(0)]
-	if ctx == nil {
+	ctx := t.aioContextArg()
+	if ctx == nil || ctx.isDestroyed {
 		return fromErrno(unix.EINVAL)
 	}
 
 	minEvents, maxEvents := int(t.arg(1)), int(t.arg(2))
-	hasEnough := func() bool { return len(ctx.events) >= minEvents }
-	if !hasEnough() {
+	canReturn := func() bool { return len(ctx.events) >= minEvents || ctx.isDestroyed }
+	if !canReturn() {
 		const timedOut = 0
 		t.ensureDeadline(t.readTimeout(t.arg(4)))
-		if r := t.blockUntil(hasEnough, timedOut); r != timedOut {
+		if r := t.blockUntil(canReturn, timedOut); r != timedOut {
 			return r
 		}
 	}

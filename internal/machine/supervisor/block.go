@@ -30,6 +30,8 @@ type syscallState struct {
 	pinnedFD int32
 	// futex is set while the syscall waits on a futex.
 	futex futexWaiter
+	// aioContext is set by [thread.aioContextArg].
+	aioContext *aioContext
 	// transferred is the number of bytes that have been read or written so far.
 	transferred int
 	// checksum is the CRC of the written data, if the syscall log is enabled.

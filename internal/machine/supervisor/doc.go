@@ -21,7 +21,7 @@
 //	config.go      what the test passes to a supervisor
 //	supervisor.go  the state of a machine, and the main loop
 //	launch.go      starting the program
-//	root.go        the directory tree that the program sees, with synthetic.go for /etc and /proc
+//	root.go        the directory tree that the program sees
 //	table.go       the syscall table; syscall.go defines its rows, and seccomp.go compiles it to a filter
 //	scheduler.go   steps, the choice of a thread, and the dispatch to handlers
 //	block.go       how a syscall blocks
@@ -40,6 +40,7 @@
 //	I/O            io.go, read.go, write.go, sendfile.go, aio.go
 //	files          path.go, open.go, directory.go, metadata.go, fsync.go, lock.go, mmap.go
 //	the machine    system.go, random.go
+//	/etc, /proc    synthetic.go, proctask.go, procnet.go
 //
 // # Adding a syscall
 //

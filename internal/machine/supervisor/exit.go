@@ -97,9 +97,26 @@ func (p *process) reap() {
 	p.releaseImage()
 	s.timers.stop(p.realTimer)
 	unix.Close(p.pidfd)
+	s.tasks.addZombie(p)
 
 	// The parent gets SIGCHLD, and children may get their parent-death signal.
 	s.notifyAllOfSignals()
+}
+
+// addZombie records a process that has exited. It also collects the zombies that the supervisor has inherited as the
+// init process, which would otherwise disappear at a moment that depends on the host.
+func (ts *taskSet) addZombie(p *process) {
+	var remaining []*process
+	for _, zombie := range append(ts.zombies, p) {
+		if isReused := findThread(ts.threads, zombie.pid) != nil; isReused {
+			continue
+		}
+		rawSyscall(unix.SYS_WAIT4, uintptr(zombie.pid), null, unix.WNOHANG)
+		if unix.Kill(zombie.pid, noSignal) == nil {
+			remaining = append(remaining, zombie)
+		}
+	}
+	ts.zombies = remaining
 }
 
 // sysExitGroup handles exit_group(status).

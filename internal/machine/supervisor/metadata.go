@@ -51,12 +51,16 @@ func (fs *fileSystem) normalizeStat(st *syscall.Stat_t, bootTime int64) {
 	st.Atim = st.Mtim
 	st.Ctim = st.Mtim
 
-	id := fileID{dev: st.Dev, ino: st.Ino}
+	st.Ino = fs.inodeNumber(fileID{dev: st.Dev, ino: st.Ino})
+	st.Dev = offDiskDev
+}
+
+// inodeNumber returns the number that the program sees for a file outside of the disk.
+func (fs *fileSystem) inodeNumber(id fileID) uint64 {
 	if fs.inodeNumbers[id] == 0 {
 		fs.inodeNumbers[id] = uint64(len(fs.inodeNumbers) + 1)
 	}
-	st.Dev = offDiskDev
-	st.Ino = fs.inodeNumbers[id]
+	return fs.inodeNumbers[id]
 }
 
 // hasVolatileMtime reports whether a file's real modification time may depend on when the test runs.

@@ -5,8 +5,7 @@ package supervisor
 import (
 	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -28,26 +27,21 @@ func sysCreat(t *thread) result {
 	return t.doOpen(t.pathArg(0), unix.O_CREAT|unix.O_WRONLY|unix.O_TRUNC, t.arg(1))
 }
 
-// commPattern matches the file through which pthread_setname_np names another thread.
-var commPattern = regexp.MustCompile(`^/proc/self/task/([1-9]\d*)/comm$`)
-
-// doOpen hides or replaces the files that describe the host, and tracks the files that the program may change.
+// doOpen hides or replaces the files that describe the host, and opens all others.
 func (t *thread) doOpen(p pathAt, flags, mode uint64) result {
-	isWritable := flags&unix.O_ACCMODE != unix.O_RDONLY
-	if match := commPattern.FindStringSubmatch(p.path); match != nil && isWritable {
-		tid, _ := strconv.Atoi(match[1])
-		return t.openComm(tid, flags)
+	path := t.absolutePath(p)
+	if strings.HasPrefix(path, "/proc/") {
+		return t.openProc(p, path, flags, mode)
 	}
+	if content, ok := t.sup.fs.fixed[path]; ok {
+		return t.openSynthetic(content, flags)
+	}
+	return t.openReal(p, flags, mode)
+}
 
-	replacement, isVisible := t.sup.fs.redirect(p.path)
-	if !isVisible {
-		return fromErrno(unix.ENOENT)
-	}
-	if replacement != p.path {
-		p.path = replacement
-		p.addr = t.stageArgument(0, cString(replacement))
-		return t.openAndImport(p, flags, mode)
-	}
+// openReal opens the file that the program has named, and tracks it if the program may change it.
+func (t *thread) openReal(p pathAt, flags, mode uint64) result {
+	isWritable := flags&unix.O_ACCMODE != unix.O_RDONLY
 
 	// A plain open for reading needs no second stop. Its descriptor is imported when it is first used.
 	isPlainRead := !isWritable && flags&(unix.O_CREAT|unix.O_TRUNC|unix.O_DIRECT) == 0

@@ -4,6 +4,7 @@ package supervisor
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -62,6 +63,15 @@ func (t *thread) supervisorPath(p pathAt) string {
 
 	// With an empty path, dirfd need not be a directory, so no slash may follow it.
 	return strings.TrimSuffix(procPath(t.tid, fmt.Sprintf("fd/%d/%s", p.dirfd, p.path)), "/")
+}
+
+// absolutePath returns p as a clean absolute path. Unlike [thread.resolve], it does not follow the links in p.
+func (t *thread) absolutePath(p pathAt) string {
+	if filepath.IsAbs(p.path) {
+		return filepath.Clean(p.path)
+	}
+	dir, _ := os.Readlink(filepath.Clean(t.supervisorPath(pathAt{dirfd: p.dirfd})))
+	return filepath.Join(dir, p.path)
 }
 
 // resolve returns the canonical path of a file, or "" if the file does not exist.

@@ -3,6 +3,7 @@
 package supervisor
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,20 +30,18 @@ func TestSupervisorPath(t *testing.T) {
 	}
 }
 
-func TestRedirect(t *testing.T) {
-	fs := fileSystem{synthetic: map[string]string{"/etc/hosts": "hosts", "/proc/self/stat": "stat"}}
+func TestGenericPath(t *testing.T) {
+	tracee := &thread{process: &process{pid: 6}, tid: 7}
 	for path, want := range map[string]string{
-		"/etc/hosts":              "hosts",
-		"/etc/other":              "/etc/other",
-		"/proc/301/task/302/stat": "stat",
-		"/proc/301":               "/proc/301",
-		"/proc/self/fd/3":         "/proc/self/fd/3",
-		"/proc/self/io":           "",
-		"/proc/net/tcp":           "",
+		"/proc/301/task/302/stat": "/proc/self/stat 302",
+		"/proc/301":               "/proc/self 301",
+		"/proc/self/fd/3":         "/proc/self/fd/3 6",
+		"/proc/thread-self/io":    "/proc/self/io 7",
+		"/proc/self/net/tcp":      "/proc/net/tcp 6",
+		"/proc/selfish":           "/proc/selfish 0",
 	} {
-		got, isVisible := fs.redirect(path)
-		require.Equal(t, want, got)
-		require.Equal(t, want != "", isVisible, path)
+		generic, id := tracee.genericPath(path)
+		require.Equal(t, want, fmt.Sprint(generic, " ", id))
 	}
 }
 

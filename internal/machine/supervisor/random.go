@@ -4,6 +4,7 @@ package supervisor
 
 import (
 	"debug/elf"
+	"fmt"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/devices"
 )
@@ -13,6 +14,14 @@ func generateBytes(n uint64) []byte {
 	data := make([]byte, min(n, maxCopySize))
 	devices.FillRandom(data)
 	return data
+}
+
+// generateUUID returns a random UUID as in RFC 9562.
+func generateUUID() string {
+	b := generateBytes(16)
+	b[6] = b[6]&0x0f | 0x40 // version 4
+	b[8] = b[8]&0x3f | 0x80 // the standard variant
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
 // sysGetrandom handles getrandom(buf, size, flags).

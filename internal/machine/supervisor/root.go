@@ -47,8 +47,10 @@ type fileSystem struct {
 	anonInodeDev uint64            // the device of eventfds, epoll instances and the like
 	volatileDevs []uint64          // the devices whose files are created anew for each run
 	realStart    time.Time         // when the supervisor started, on the host's clock
-	synthetic    map[string]string // from each path in [syntheticFiles] to the file with its content
+	fixed        map[string]string // see [fixedFiles]
 
+	// bootID is generated when the program first reads it.
+	bootID string
 	// inodeNumbers are the numbers that stat has shown so far, starting at 1.
 	inodeNumbers map[fileID]uint64
 	// syncedScratch has the paths in [ScratchDirs] that the program has synced and not removed since.
@@ -58,7 +60,6 @@ type fileSystem struct {
 func newFileSystem() fileSystem {
 	return fileSystem{
 		realStart:     time.Now(),
-		synthetic:     map[string]string{},
 		inodeNumbers:  map[fileID]uint64{},
 		syncedScratch: map[string]bool{},
 	}
@@ -88,7 +89,7 @@ func (s *supervisor) setUpRoot(config Config) {
 
 	check(os.Mkdir(supervisorDir, 0o755))
 	check(os.WriteFile(outputPath, nil, 0o644))
-	s.fs.writeSyntheticFiles()
+	s.fs.fixed = fixedFiles()
 	s.fs.identifyDevices()
 }
 

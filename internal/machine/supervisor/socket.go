@@ -37,7 +37,13 @@ func (t *thread) sockaddrArg() []byte {
 func sysSocket(t *thread) result {
 	domain := t.intArg(0)
 	switch domain {
-	case unix.AF_UNIX, unix.AF_NETLINK:
+	case unix.AF_UNIX:
+		return passThrough
+	case unix.AF_NETLINK:
+		if t.intArg(2) == unix.NETLINK_SOCK_DIAG {
+			// The kernel does not know the simulated sockets. After this error, ss reads /proc/net.
+			return fromErrno(unix.EPROTONOSUPPORT)
+		}
 		return passThrough
 	case unix.AF_INET6:
 		return t.failUnsupported(protocol.Probed, "for IPv6", unix.EAFNOSUPPORT)

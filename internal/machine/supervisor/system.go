@@ -9,7 +9,7 @@ import (
 )
 
 // These syscalls describe the machine. Whatever the host is like, the machine has one CPU and [maxMemory] bytes of
-// memory, half of which are free. The files in [syntheticFiles] say the same.
+// memory, half of which are free. The files in [fixedFiles] say the same.
 
 // sysSysinfo handles sysinfo(info).
 func sysSysinfo(t *thread) result {

@@ -54,7 +54,8 @@ func syscallTable() []syscallRow {
 		partial(unix.SYS_SENDFILE, "sendfile", sysSendfile,
 			"Fails with `EINVAL` for the original standard output, and raises no `SIGPIPE`."),
 		partial(unix.SYS_SOCKET, "socket", sysSocket,
-			"Only TCP and UDP over IPv4, Unix sockets and netlink. IPv6 fails with `EAFNOSUPPORT`."),
+			"Only TCP and UDP over IPv4, Unix sockets and netlink without `NETLINK_SOCK_DIAG`. IPv6 fails with "+
+				"`EAFNOSUPPORT`."),
 		partial(unix.SYS_CONNECT, "connect", sysConnect,
 			"Ignores `SA_RESTART` for TCP. The host's Unix sockets are refused, and waiting for a Unix socket "+
 				"with a full backlog ends the run."),
@@ -105,7 +106,7 @@ func syscallTable() []syscallRow {
 		emulated(unix.SYS_LINK, "link", sysLink),
 		emulated(unix.SYS_UNLINK, "unlink", sysUnlink),
 		emulated(unix.SYS_SYMLINK, "symlink", sysSymlink),
-		passedThrough(unix.SYS_READLINK, "readlink"),
+		emulated(unix.SYS_READLINK, "readlink", sysReadlink),
 		emulated(unix.SYS_CHMOD, "chmod", sysChmod),
 		emulated(unix.SYS_FCHMOD, "fchmod", sysFchmod),
 		passedThrough(unix.SYS_CHOWN, "chown"),
@@ -228,7 +229,7 @@ func syscallTable() []syscallRow {
 		unsupported(unix.SYS_SET_THREAD_AREA, "set_thread_area"),
 		partial(unix.SYS_IO_SETUP, "io_setup", sysIoSetup,
 			"The number of requests is not limited, and there is no ring in user space."),
-		partial(unix.SYS_IO_DESTROY, "io_destroy", sysIoDestroy, "Does not wait for pending requests."),
+		emulated(unix.SYS_IO_DESTROY, "io_destroy", sysIoDestroy),
 		emulated(unix.SYS_IO_GETEVENTS, "io_getevents", sysIoGetevents),
 		partial(unix.SYS_IO_SUBMIT, "io_submit", sysIoSubmit,
 			"Only reads, writes and syncs of files on the disk. A failed read returns 0 bytes."),
@@ -294,7 +295,7 @@ func syscallTable() []syscallRow {
 		emulated(unix.SYS_RENAMEAT, "renameat", sysRenameat),
 		emulated(unix.SYS_LINKAT, "linkat", sysLinkat),
 		emulated(unix.SYS_SYMLINKAT, "symlinkat", sysSymlinkat),
-		passedThrough(unix.SYS_READLINKAT, "readlinkat"),
+		emulated(unix.SYS_READLINKAT, "readlinkat", sysReadlinkat),
 		emulated(unix.SYS_FCHMODAT, "fchmodat", sysFchmodat),
 		passedThrough(unix.SYS_FACCESSAT, "faccessat"),
 		emulated(unix.SYS_PSELECT6, "pselect6", sysPselect6),
@@ -423,8 +424,9 @@ const (
 
 	gapNoOp = "Succeeds without checking its arguments, and has no effect."
 
-	gapOpen = "Most of `/proc` fails with `ENOENT`, without a report. `O_TMPFILE` fails on the disk. `O_DIRECT` " +
-		"does not check alignment."
+	gapOpen = "`/proc` has processes, sockets and common settings, as they were when the file was opened. Its " +
+		"other files fail with `ENOENT`, which is reported unless they are optional in Linux. `O_TMPFILE` fails on " +
+		"the disk. `O_DIRECT` does not check alignment."
 
 	gapPread = "Returns the host's random bytes for `/dev/random` and `/dev/urandom`."
 

@@ -18,6 +18,7 @@ import (
 type taskSet struct {
 	processes []*process // not yet reaped
 	threads   []*thread  // alive
+	zombies   []*process // reaped by the supervisor, but perhaps not yet by their parents
 
 	// main is the process that the supervisor has started. The instance ends when it exits.
 	main *process
@@ -35,9 +36,10 @@ type taskSet struct {
 
 // A process is a thread group of the program.
 type process struct {
-	sup   *supervisor
-	pid   int
-	pidfd int // for copying the process's descriptors into the supervisor
+	sup       *supervisor
+	pid       int
+	pidfd     int   // for copying the process's descriptors into the supervisor
+	startTime int64 // on the monotonic clock
 
 	// threads are the living threads. The first is the thread group leader.
 	threads []*thread
@@ -145,6 +147,7 @@ func (s *supervisor) addProcess(pid int) *process {
 		sup:          s,
 		pid:          pid,
 		pidfd:        int(pidfd),
+		startTime:    s.clock.now,
 		fds:          map[int32]*description{},
 		addressSpace: s.tasks.addressSpaces,
 	}

@@ -74,7 +74,13 @@ func (c *Cluster) RunInit(server int) (ok bool) {
 	exited := c.sim.Until(c.LivenessTimeout(), s.Instance().IsDown)
 	if !exited {
 		what := fmt.Sprintf("the command of Program.Init has not exited within %v", c.LivenessTimeout())
-		c.sim.Fail(rules.ContractProgram, what, s.DescribeStart(), s.QuoteLog(c.sim.Now()))
+		c.sim.Step()
+		stacks := s.Machine.Stacks()
+		c.sim.Step()
+
+		f := c.sim.Failure(rules.ContractProgram, what, s.DescribeStart(), s.QuoteLog(c.sim.Now()))
+		f.Detail += fmt.Sprintf("server %d:\n%s\n", server, stacks)
+		c.sim.FailWith(f)
 	}
 
 	s.Machine.SyncDisk()

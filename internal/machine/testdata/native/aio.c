@@ -1,7 +1,7 @@
 #include "probe.h"
 
 int main() {
-	aio_context_t context = 0;
+	static aio_context_t context;
 	struct io_event event;
 	eventfd_t ended;
 	int fd = open("log", O_CREAT | O_RDWR, 0600), counter = eventfd(0, 0);
@@ -21,4 +21,16 @@ int main() {
 	SHOW(close(fd) + submit(context, &request));
 	SHOW(syscall(SYS_io_destroy, context));
 	SHOW(submit(context, &request));
+
+	// io_destroy wakes a waiter, and completes the pending requests.
+	context = 0;
+	SHOW(syscall(SYS_io_setup, 4, &context));
+	pthread_t waiter = THREAD(SHOW(result_of(context)));
+	usleep(10000);
+	SHOW(syscall(SYS_io_destroy, context) + pthread_join(waiter, 0));
+	context = 0;
+	fd = open("log", O_RDWR);
+	request = (struct iocb){.aio_lio_opcode = IOCB_CMD_PWRITE, .aio_fildes = fd, .aio_buf = (long)"Z", .aio_nbytes = 1};
+	SHOW(syscall(SYS_io_setup, 4, &context) + submit(context, &request) + syscall(SYS_io_destroy, context));
+	READ(read(fd, text, 9));
 }
