@@ -94,6 +94,7 @@ func writeFullCause(w io.Writer, title string, g Group, maxFacts int) {
 	}
 
 	writeField(w, "size:", g.Size)
+	writeField(w, "config:", rules.FormatChoices(run.Choices))
 	writeField(w, "risk:", riskOf(run))
 	if run.Report != "" {
 		writeField(w, "report:", run.Report+describeShrunkReport(run.Report))

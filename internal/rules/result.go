@@ -2,8 +2,10 @@ package rules
 
 import (
 	"fmt"
+	"maps"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -188,4 +190,13 @@ func (r *Result) StatusAt(at time.Duration) []Status {
 		}
 	}
 	return all
+}
+
+// FormatChoices formats [Result.Choices] as "a=1 b=2", sorted by name.
+func FormatChoices(choices map[string]string) string {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(choices)) {
+		pairs = append(pairs, name+"="+choices[name])
+	}
+	return strings.Join(pairs, " ")
 }

@@ -20,15 +20,27 @@ type choices struct {
 // Choose implements [raftiface.Chooser]. The result is a hash, so it does not depend on earlier calls.
 func (in *Instance) Choose(name string, values []string) int {
 	s := in.sim
-	hash := digest.Hash(0).Number(s.config.Seed).Text(s.config.ChoiceSalt).Text(name)
-	index := int(uint64(hash) % uint64(len(values)))
-
-	first := s.choices.record(name, values, index)
+	index, first := s.choose(name, values)
 	if !slices.Equal(first, values) {
 		s.Report(s.Failure(rules.ContractMake, fmt.Sprintf("replica %d calls Choose for %q with the values %v, but an "+
 			"earlier call had %v. Give each option its own name", in.Node, name, values, first)))
 	}
 	return index
+}
+
+// ChooseAll is like [Instance.Choose] for options that are known before any node starts. It returns their values.
+func (s *Sim) ChooseAll(options map[string][]string) map[string]string {
+	for name, values := range options {
+		s.choose(name, values)
+	}
+	return s.choices.all()
+}
+
+// choose picks and records a value. It also returns the values that the first call for this option offered.
+func (s *Sim) choose(name string, values []string) (index int, first []string) {
+	hash := digest.Hash(0).Number(s.config.Seed).Text(s.config.ChoiceSalt).Text(name)
+	index = int(uint64(hash) % uint64(len(values)))
+	return index, s.choices.record(name, values, index)
 }
 
 // record remembers the first choice for an option, and returns the values that were offered then.
@@ -57,9 +69,5 @@ func explainChoices(r *rules.Result) rules.Explanation {
 	if len(r.Choices) == 0 {
 		return rules.Explanation{}
 	}
-	text := "the seed chose:"
-	for _, name := range slices.Sorted(maps.Keys(r.Choices)) {
-		text += fmt.Sprintf(" %s=%s", name, r.Choices[name])
-	}
-	return rules.Explanation{Context: []string{text}}
+	return rules.Explanation{Context: []string{"the seed chose: " + rules.FormatChoices(r.Choices)}}
 }

@@ -21,6 +21,8 @@ type Node struct {
 	Joining bool
 	// Old means that the server has the version [Program.UpgradeFrom]. It is always false in Connect.
 	Old bool
+	// Settings has the value that the seed has chosen for each of [Program.Settings]. All nodes of a run have the same.
+	Settings map[string]string
 }
 
 // List returns a text for each of the hosts, separated by commas. The format has the verb %s for the host, or

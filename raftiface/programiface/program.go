@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"time"
 
@@ -42,11 +44,19 @@ type Program struct {
 	Env func(Node) []string
 	// Files returns the files that are in a server's directory before its first start, by their relative paths.
 	Files func(Node) map[string]string
+	// Settings lists the possible values of configuration options, by names that consist of letters, digits and
+	// underscores. For each run, the seed picks one value of each as [raftiface.Choose] does, and a failure names them.
+	// Servers and clients get them in [Node.Settings].
+	Settings map[string][]string
 
 	// Connect returns a client of one server. It runs on a simulated machine, too, so it uses ordinary sockets and
 	// the program's own library. Its process is the test once more: the test must reach the same call of
 	// programtest.Run there. The context ends with the first operation.
 	Connect func(ctx context.Context, server Node) (Connection, error)
+	// WriteBeforeRead is for a program whose reads may be stale by design. Before each [Connection.Get], the client
+	// then writes another key on the same connection. That makes the read linearizable if all keys share one log, and
+	// a server acknowledges a write only after it has applied it to the copy that it reads from.
+	WriteBeforeRead bool
 
 	// Admin has the operations of an administrator by their names, such as "compact". Each runs on the machine of the
 	// clients, at random times, and may fail. It must not change the keys. It may discard the changes before the
@@ -119,6 +129,9 @@ const (
 	maxServers   = 64
 )
 
+// settingName matches the names that a template can use as a field.
+var settingName = regexp.MustCompile(`^[A-Za-z]\w*$`)
+
 // Validate returns an error that lists everything in the description that is missing or contradictory.
 func (p Program) Validate() error {
 	errs := []error{p.Options.Validate()}
@@ -134,6 +147,14 @@ func (p Program) Validate() error {
 	for name, operation := range p.Admin {
 		if name == "" || operation == nil {
 			fail("Program.Admin has %q, want a name and a function", name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Settings)) {
+		if !settingName.MatchString(name) {
+			fail("Program.Settings has %q, want a letter followed by letters, digits and underscores", name)
+		}
+		if len(p.Settings[name]) == 0 {
+			fail("Program.Settings has no values for %q, want at least one", name)
 		}
 	}
 

@@ -51,6 +51,8 @@ type Cluster struct {
 	Election time.Duration
 	// Servers is indexed by node number, and includes the servers that are not members.
 	Servers []*Server
+	// Settings has the values that the seed has chosen for [programiface.Program.Settings].
+	Settings map[string]string
 
 	sim *sim.Sim
 
@@ -77,6 +79,7 @@ func NewCluster(s *sim.Sim, config Config) *Cluster {
 	c := &Cluster{
 		Config:   config,
 		Election: config.Program.Timing.WithDefaults().Election,
+		Settings: s.ChooseAll(config.Program.Settings),
 		sim:      s,
 		members:  raftiface.AllVoters(config.InitialSize).Voters,
 	}

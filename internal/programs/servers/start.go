@@ -2,6 +2,7 @@ package servers
 
 import (
 	"fmt"
+	"maps"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -98,8 +99,8 @@ func (c *Cluster) startNumber(in *sim.Instance) int {
 }
 
 // NewNode describes a server to the user's functions. Its hosts are the members and the server itself.
-func NewNode(server int, members []int) programiface.Node {
-	node := programiface.Node{Number: server, Host: machine.Host(server)}
+func NewNode(server int, members []int, settings map[string]string) programiface.Node {
+	node := programiface.Node{Number: server, Host: machine.Host(server), Settings: maps.Clone(settings)}
 	membership := raftiface.Membership{Voters: members}.WithVoter(server)
 	for _, i := range membership.Voters {
 		node.Hosts = append(node.Hosts, machine.Host(i))
@@ -115,7 +116,7 @@ func (c *Cluster) nodeOf(in *sim.Instance) programiface.Node {
 	}
 
 	status := c.Servers[in.Node].Status()
-	node := NewNode(in.Node, c.MemberIDs())
+	node := NewNode(in.Node, c.MemberIDs(), c.Settings)
 	node.Restarted = c.startNumber(in) > firstServerStart
 	node.Joining = status.isJoining || (c.Program.Joins && in.Node > 0)
 	node.Old = status.isOld

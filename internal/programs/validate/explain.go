@@ -23,8 +23,23 @@ func (v *Validator) ExplainFailure(r *rules.Result) (bug, cause, context rules.E
 	if len(lostRenames(r, v.scopeOf(r), v.losses())) > 0 {
 		cause.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
 	}
-	context.Context = v.quoteLogs(r)
+	context.Context = append(v.suggestWriteBeforeRead(r), v.quoteLogs(r)...)
 	return bug, cause, context
+}
+
+// suggestWriteBeforeRead returns advice after a stale read that needed no fault, which is usually by design.
+func (v *Validator) suggestWriteBeforeRead(r *rules.Result) []string {
+	isStaleRead := isHistoryFailure(r) && r.Check.Contradiction.Anomaly == checker.StaleRead
+	if !isStaleRead || r.FaultsInEffect > 0 || v.cluster.Program.WriteBeforeRead {
+		return nil
+	}
+
+	field := "Program.WriteBeforeRead"
+	if v.cluster.Program.IsYAMLTest {
+		field = "write-before-read: true"
+	}
+	return []string{"no fault was injected, so the server probably reads from its local copy. Ask for a linearizable " +
+		"read if the program has one. Otherwise set " + field + ", so that the scenarios can still find lost writes"}
 }
 
 // A scope says when and where to look for the cause of a failure.

@@ -105,6 +105,7 @@ func (p *Process) call(cl *clients.Client, r request) Reply {
 	r.ID = p.register(pendingRequest{replied: replied, onEvent: r.onEvent})
 	r.Client = cl.ID
 	r.Members = p.cluster.MemberIDs()
+	r.Settings = p.cluster.Settings
 	line, _ := json.Marshal(r)
 	p.host().Send(append(line, '\n'))
 

@@ -39,6 +39,7 @@ type request struct {
 	Name     string        `json:",omitempty"` // of an admin operation
 	Position int64         `json:",omitempty"` // of an admin operation or a watch
 	Members  []int
+	Settings map[string]string `json:",omitempty"`
 	Timeout  time.Duration
 
 	// onEvent receives the events of a watch, with Process.mu held. It is not sent.

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -84,7 +85,7 @@ func (e *executor) execute(r request) Reply {
 
 	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
 	defer cancel()
-	node := servers.NewNode(r.Server, r.Members)
+	node := servers.NewNode(r.Server, r.Members, r.Settings)
 	if r.Function == funcAdmin {
 		if err := e.program.Admin[r.Name](ctx, node, r.Position); err != nil {
 			return Reply{Failed: true, Error: logs.Truncate(err.Error())}
@@ -162,6 +163,12 @@ func (e *executor) invoke(ctx context.Context, conn *programiface.Connection, r 
 		reply.Kinds = append(reply.Kinds, checker.Watch)
 	}
 
+	if e.program.WriteBeforeRead && r.Input.Kind == checker.Get && conn.Get != nil && conn.Put != nil {
+		if err := writeBarrier(ctx, conn, r); err != nil {
+			return reply, fmt.Errorf("the write before the read: %w", err)
+		}
+	}
+
 	switch call := calls[r.Input.Kind]; {
 	case call != nil:
 		r.Input.Value = clients.ExpandValue(r.Input.Value)
@@ -176,9 +183,9 @@ func (e *executor) invoke(ctx context.Context, conn *programiface.Connection, r 
 	case r.Function == funcGetLocal && conn.GetLocal != nil:
 		reply.Output.Value, err = conn.GetLocal(ctx, r.Input.Key)
 	case r.Function == funcJoin && conn.Join != nil:
-		err = conn.Join(ctx, servers.NewNode(r.Other, r.Members))
+		err = conn.Join(ctx, servers.NewNode(r.Other, r.Members, r.Settings))
 	case r.Function == funcLeave && conn.Leave != nil:
-		err = conn.Leave(ctx, servers.NewNode(r.Other, r.Members))
+		err = conn.Leave(ctx, servers.NewNode(r.Other, r.Members, r.Settings))
 	case r.Function == funcSetUp && conn.SetUp != nil:
 		err = conn.SetUp(ctx)
 	default:
@@ -189,9 +196,21 @@ func (e *executor) invoke(ctx context.Context, conn *programiface.Connection, r 
 	return reply, err
 }
 
+// barrierKeyPrefix begins the keys of [programiface.Program.WriteBeforeRead], which are not in the client history.
+const barrierKeyPrefix = "barrier-"
+
+// writeBarrier makes the write that precedes a read. Each client has its own key, so that transactions do not
+// conflict, and each value is new, because some databases do not replicate a write that changes nothing.
+func writeBarrier(ctx context.Context, conn *programiface.Connection, r request) error {
+	return conn.Put(ctx, fmt.Sprint(barrierKeyPrefix, r.Client), fmt.Sprintf("%d-%d", r.Client, r.ID))
+}
+
 // invokeWatch forwards the events of a watch until the timeout, which is the normal end of a watch.
 func (e *executor) invokeWatch(ctx context.Context, conn *programiface.Connection, r request) error {
 	err := conn.Watch(ctx, r.Position, func(event programiface.WatchEvent) {
+		if strings.HasPrefix(event.Key, barrierKeyPrefix) {
+			return
+		}
 		event.Value = clients.AbridgeValue(event.Value)
 		e.send(Reply{ID: r.ID, Change: &event})
 	})

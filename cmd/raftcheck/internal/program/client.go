@@ -11,9 +11,11 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// A client has an HTTP request for each operation, or a command with the names of its operations.
+// A client has an HTTP request or a command line for each operation, or one long-running command with the names of
+// its operations.
 type client struct {
-	HTTP       map[string]request `yaml:"http"`
+	HTTP       map[string]request     `yaml:"http"`
+	CLI        map[string]commandLine `yaml:"cli"`
 	Command    string
 	Operations []string
 }
@@ -23,7 +25,18 @@ func (c client) names() []string {
 	if c.HTTP != nil {
 		return slices.Sorted(maps.Keys(c.HTTP))
 	}
+	if c.CLI != nil {
+		return slices.Sorted(maps.Keys(c.CLI))
+	}
 	return c.Operations
+}
+
+// hasOneKind reports whether exactly one of the fields http, cli and command is set.
+func (c client) hasOneKind() bool {
+	if c.Command != "" {
+		return c.HTTP == nil && c.CLI == nil
+	}
+	return (c.HTTP != nil) != (c.CLI != nil)
 }
 
 // An answer is the result of an operation.
@@ -51,17 +64,18 @@ const adminPrefix = "admin "
 func (c client) validate() error {
 	names := c.names()
 	has := func(name string) bool { return slices.Contains(names, name) }
+	hasNo := func(name string) bool { return c.HTTP[name].No != nil || c.CLI[name].No != nil }
 	switch {
-	case (c.Command != "") == (c.HTTP != nil):
-		return errors.New("want a client with either the field http or the field command")
-	case c.HTTP != nil && c.Operations != nil:
-		return errors.New("the field operations is only for a client with a command; http lists its own operations")
+	case !c.hasOneKind():
+		return errors.New("want a client with exactly one of the fields http, cli and command")
+	case c.Command == "" && c.Operations != nil:
+		return errors.New("the field operations is only for a client with a command; http and cli list their own")
 	case !has("put") || !has("get") && !has("watch"):
 		return fmt.Errorf("want the operations put and get, or put and watch; got %q", names)
-	case has("compare-and-set") && c.HTTP != nil && c.HTTP["compare-and-set"].No == nil:
+	case has("compare-and-set") && c.Command == "" && !hasNo("compare-and-set"):
 		return errors.New("compare-and-set needs the field no, which matches the reply if the value was another one")
-	case has("watch") && c.HTTP != nil:
-		return errors.New("a watch needs a client with a command")
+	case has("watch") && c.Command == "":
+		return errors.New("a watch needs a client with a command that keeps running, in place of http or cli")
 	}
 
 	for _, name := range names {
@@ -81,6 +95,8 @@ func (f *file) describeClient(p *programiface.Program) error {
 	d := dialer{file: f, open: (&command{file: f}).open}
 	if f.Client.HTTP != nil {
 		d.open = f.Client.openHTTP
+	} else if f.Client.CLI != nil {
+		d.open = f.Client.openCLI
 	}
 
 	p.Connect = d.connect
@@ -95,7 +111,7 @@ func (f *file) describeClient(p *programiface.Program) error {
 	return nil
 }
 
-// A dialer opens connections to servers, over HTTP or through the user's command.
+// A dialer opens connections to servers, with any kind of client.
 type dialer struct {
 	file *file
 	open func(context.Context, templateData) (try operationFunc, end func(), err error)

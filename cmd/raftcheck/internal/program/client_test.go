@@ -71,7 +71,7 @@ func TestPatternsOfHTTP(t *testing.T) {
 	require.Equal(t, `{"v":"YQ==","swapped":false}`, body)
 	_, err = conn.Get(ctx, "broken")
 	require.ErrorContains(t, err, "the reply is 500")
-	_, err = request{OK: regexp.MustCompile("a"), line: 3}.interpret("200 b\n")
+	_, err = patterns{OK: regexp.MustCompile("a"), line: 3}.interpret(response{status: 200, succeeded: true, body: "b"})
 	require.EqualError(t, err, "line 3: neither ok nor no matches 200 b")
 	for old, want := range map[string]bool{"a": true, "c": false} {
 		got, err := conn.CompareAndSet(ctx, "moved", old, "b")

@@ -29,6 +29,7 @@ type file struct {
 	Init        templateField
 	Env         map[string]templateField
 	Files       map[string]templateField
+	Settings    map[string][]string
 	Client      client
 
 	Sizes             []int
@@ -38,6 +39,7 @@ type file struct {
 	Leaves            bool
 	RestartOnExit     bool `yaml:"restart-on-exit"`
 	AnyClocks         bool `yaml:"any-clocks"`
+	WriteBeforeRead   bool `yaml:"write-before-read"`
 	Election          time.Duration
 	WallTimeout       time.Duration `yaml:"wall-timeout"`
 	Known             []raftiface.KnownIssue
@@ -61,6 +63,9 @@ func read(name string) (p programiface.Program, err error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	err = decoder.Decode(f)
+	if err == nil {
+		err = f.checkTemplates()
+	}
 	if errors.Is(err, io.EOF) || err == nil && !f.Command.isSet() {
 		err = errors.New("want the field command, with the shell command of a server")
 	}
@@ -137,10 +142,14 @@ func (f *file) program(content []byte) (programiface.Program, error) {
 		return p, atLine(fields["client"].Line,
 			errors.New("the operation join is never used without joins: true or leaves: true"))
 	}
+	if f.WriteBeforeRead && !slices.Contains(f.Client.names(), "get") {
+		return p, atLine(fields["write-before-read"].Line, errors.New("write-before-read needs the operation get"))
+	}
 
 	err := p.Validate()
 	if err == nil {
-		return p, nil
+		err = f.limitValueSize(&p)
+		return p, err
 	}
 
 	// Validate does not know about lines. To find the line, look for a field that is invalid all by itself.
@@ -186,6 +195,7 @@ func (f *file) servers() programiface.Program {
 		Name: cmp.Or(f.Name, filepath.Base(f.dir)), Version: f.Version, Command: shell,
 		Sizes: f.Sizes, ReplicationFactor: f.ReplicationFactor, MaxValueSize: f.MaxValueSize,
 		Joins: f.Joins, Leaves: f.Leaves, RestartOnExit: f.RestartOnExit, AnyClocks: f.AnyClocks,
+		Settings: f.Settings, WriteBeforeRead: f.WriteBeforeRead,
 		Options: raftiface.Options{
 			Timing: raftiface.Timing{Election: f.Election}, WallTimeout: f.WallTimeout, Known: f.Known,
 		},

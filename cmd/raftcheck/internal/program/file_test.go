@@ -21,9 +21,10 @@ const someClient = "client: {command: cat, operations: [get, put]}\n"
 
 func TestMistakesHaveTheirLine(t *testing.T) {
 	const begin, http = "name: a\ncommand: b\n", "client:\n  http:\n    get: GET http://a\n"
+	const cli = "client:\n  cli:\n    get: a\n"
 	for content, want := range map[string]string{
 		"":                                   "want the field command",
-		begin:                                "want a client with either the field http or the field command",
+		begin:                                "want a client with exactly one of the fields http, cli and command",
 		begin + "size: [3]\n":                "line 3: there is no field size here",
 		begin + "sizes: three\n":             "line 3: .*three",
 		begin + someClient + "sizes: [0]\n":  "line 4: .*0",
@@ -51,6 +52,18 @@ func TestMistakesHaveTheirLine(t *testing.T) {
 		begin + http + "    put: PUT http://a\n  operations: [get]\n": "line 4: the field operations is only for",
 		begin + "client: {command: a, operations: [get, put, join]}":  "line 3: the operation join is never used",
 		begin + "client: {command: a, operations: [get, put, leave]}": "line 3: the operation leave is never used",
+
+		begin + cli + "    put: {ok: a}\n":                            "line 6: want a command such as",
+		begin + cli + "    put: {body: a}\n":                          `line 6: want one of the fields .*, got "body"`,
+		begin + cli + "    put: a {{.Valu}}\n":                        "line 6: .*Valu",
+		begin + cli + "    put: a\n  command: a\n":                    "line 4: want a client with exactly one of",
+		begin + cli + "    put: a\n    watch: a\n":                    "line 4: a watch needs a client with a command",
+		begin + cli + "    put: a\n    compare-and-set: a\n":          "line 4: compare-and-set needs the field no",
+		begin + cli + "    put: a {{.Value}}\nmax-value-size: 200000": "line 6: .*Pass the value in the field stdin",
+
+		begin + someClient + "init: a {{.Settings.b}}": `line 4: .*the field settings does not list "b"`,
+		begin + someClient + "settings: {a: []}":       `line 4: .*no values for "a"`,
+		begin + someClient + "settings: {a-b: [1]}":    `line 4: .*"a-b", want a letter`,
 	} {
 		name := fileWith(t, content)
 		_, err := read(name)

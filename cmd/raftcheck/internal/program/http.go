@@ -2,7 +2,6 @@ package program
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,37 +16,18 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// A request is the template of the HTTP request for an operation. Its expressions match the status, a space and the
-// body of the reply.
+// A request is the template of the HTTP request for an operation.
 type request struct {
-	Request, Body   templateField
-	Headers         map[string]templateField
-	OK, No, Refused *regexp.Regexp
-	Base64          bool
-
-	line int
+	Request, Body templateField
+	Headers       map[string]templateField
+	patterns      `yaml:",inline"`
 }
 
 // UnmarshalYAML also accepts only the text of the field request.
-func (r *request) UnmarshalYAML(node *yaml.Node) (err error) {
+func (r *request) UnmarshalYAML(node *yaml.Node) error {
 	type fields request // without this method, so that decoding does not recurse
 	r.line = node.Line
-	if node.Kind == yaml.ScalarNode {
-		err = node.Decode(&r.Request)
-	} else {
-		err = node.Decode((*fields)(r))
-		if err != nil && !strings.Contains(err.Error(), "line ") {
-			err = fmt.Errorf("line %d: %w", node.Line, err)
-		}
-	}
-
-	known := []string{"request", "body", "headers", "ok", "no", "refused", "base64"}
-	for i := 0; i < len(node.Content) && err == nil; i += 2 {
-		if key := node.Content[i]; !slices.Contains(known, key.Value) {
-			err = fmt.Errorf("line %d: want one of the fields %q, got %q", key.Line, known, key.Value)
-		}
-	}
-	if err != nil {
+	if err := decodeOperation(node, &r.Request, (*fields)(r), "request", "body", "headers"); err != nil {
 		return err
 	}
 	if !r.Request.isSet() || !strings.Contains(r.Request.Root.String(), " http") {
@@ -56,11 +36,8 @@ func (r *request) UnmarshalYAML(node *yaml.Node) (err error) {
 	return nil
 }
 
-// These expressions are the defaults.
-var (
-	succeeded = regexp.MustCompile(`(?s)^2\d\d (.*?)\n?$`)
-	notFound  = regexp.MustCompile(`^404 `)
-)
+// notFound is the default of the field no, for the operations that may find no key.
+var notFound = regexp.MustCompile(`^404 `)
 
 // openHTTP returns the functions of a new connection.
 func (c client) openHTTP(context.Context, templateData) (_ operationFunc, end func(), _ error) {
@@ -105,11 +82,11 @@ func (t sendOnce) RoundTrip(r *http.Request) (*http.Response, error) {
 	return reply, err
 }
 
-func (r request) send(ctx context.Context, web *http.Client, v templateData) (string, error) {
+func (r request) send(ctx context.Context, web *http.Client, v templateData) (response, error) {
 	method, address, _ := strings.Cut(strings.TrimSpace(r.Request.expand(v)), " ")
 	sent, err := http.NewRequestWithContext(ctx, method, address, strings.NewReader(r.Body.expand(v)))
 	if err != nil {
-		return "", fmt.Errorf("line %d: %w", r.line, err)
+		return response{}, fmt.Errorf("line %d: %w", r.line, err)
 	}
 	for name, value := range r.Headers {
 		sent.Header.Set(name, value.expand(v))
@@ -119,33 +96,10 @@ func (r request) send(ctx context.Context, web *http.Client, v templateData) (st
 	}
 	reply, err := web.Do(sent)
 	if err != nil {
-		return "", err
+		return response{}, err
 	}
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
-	return fmt.Sprintf("%d %s", reply.StatusCode, body), err
-}
-
-// interpret tries the expressions. The first group of the one for a success has the value.
-func (r request) interpret(reply string) (answer, error) {
-	match := succeeded.FindStringSubmatch(reply)
-	if match != nil && r.OK != nil {
-		if own := r.OK.FindStringSubmatch(reply); len(own) != 1 { // Without a group, the value is the body.
-			match = own
-		}
-	}
-	switch {
-	case r.Refused != nil && r.Refused.MatchString(reply):
-		return answer{}, fmt.Errorf("%w: %s", programiface.ErrRefused, reply)
-	case (match == nil || r.OK == nil) && r.No != nil && r.No.MatchString(reply):
-		return answer{No: true}, nil
-	case match == nil && succeeded.MatchString(reply):
-		return answer{}, fmt.Errorf("line %d: neither ok nor no matches %s", r.line, strings.TrimSpace(reply))
-	case match == nil:
-		return answer{}, fmt.Errorf("the reply is %s", strings.TrimSpace(reply))
-	case r.Base64:
-		value, err := base64.StdEncoding.DecodeString(match[1])
-		return answer{Value: string(value)}, err
-	}
-	return answer{Value: match[1]}, nil
+	succeeded := http.StatusOK <= reply.StatusCode && reply.StatusCode < http.StatusMultipleChoices
+	return response{status: reply.StatusCode, succeeded: succeeded, body: string(body)}, err
 }

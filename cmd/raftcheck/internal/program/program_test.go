@@ -95,6 +95,10 @@ func TestUserWithoutGo(t *testing.T) {
 			require.NotContains(t, output, rules.Harness.Claim())
 		}
 	})
+	t.Run("a missing command-line client has no verdict", func(t *testing.T) {
+		output := run(t, cli.NotChecked, server+"client: {cli: {get: nosuchctl, put: nosuchctl}}", noFaults)
+		require.Regexp(t, "(?s)"+string(rules.ClientError)+".*cannot run the command of get.*nosuchctl", output)
+	})
 	t.Run("a client without its server does not pass", func(t *testing.T) {
 		file := server + `client: {operations: [get, put], command: 'sed -u "s/,.*/}/"'}`
 		require.Contains(t, run(t, cli.NotChecked, file, noFaults), "no server has got any data from it")
@@ -119,6 +123,32 @@ func TestUserWithoutGo(t *testing.T) {
 			"unshare -Ur sh -c 'echo 0 >/proc/sys/user/max_user_namespaces; "+noFaults+"'")
 		require.Contains(t, output, "sysctl kernel.apparmor_restrict_unprivileged_userns=0")
 	})
+}
+
+// TestLocalReads runs a store with stale reads through a command-line client. The seed chooses the port, so the client
+// only reaches the server if both get the same settings.
+func TestLocalReads(t *testing.T) {
+	testenv.Long(t, "it starts thousands of processes")
+	testenv.NeedCommands(t, "/usr/bin/python3", "bash")
+	raftcheck, store := filepath.Join(build(t), "raftcheck"), t.TempDir()
+	require.NoError(t, os.CopyFS(store, os.DirFS("testdata/lagging")))
+	file := filepath.Join(store, "raftcheck.yaml")
+	run := func(exit int) string {
+		command := exec.Command(raftcheck, "program", "-run=NoFaults", "-o="+t.TempDir(), file)
+		output, _ := command.CombinedOutput()
+		require.Equal(t, exit, command.ProcessState.ExitCode(), "%s", output)
+		return string(output)
+	}
+
+	const advice = "write-before-read: true"
+	output := run(cli.Failed)
+	require.Contains(t, output, advice)
+	require.Regexp(t, `config: port=800\d`, output)
+
+	content, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(file, append(content, advice...), 0o666))
+	require.Regexp(t, `a second run made the same \d+ system calls`, run(cli.Passed))
 }
 
 // TestPromisesOfAFile runs a store that needs from, init, join and leave to work. Its old version cannot compact.

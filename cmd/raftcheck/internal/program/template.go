@@ -5,13 +5,16 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"text/template"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
@@ -25,7 +28,7 @@ type server struct {
 func (s server) Servers() (all []server) {
 	for _, host := range s.Hosts {
 		id, _ := strconv.Atoi(host[strings.LastIndexByte(host, '.')+1:])
-		all = append(all, server{programiface.Node{Number: id - 1, Host: host, Hosts: s.Hosts}, id})
+		all = append(all, serverOf(programiface.Node{Number: id - 1, Host: host, Hosts: s.Hosts, Settings: s.Settings}))
 	}
 	return all
 }
@@ -50,38 +53,101 @@ type arguments struct {
 
 // A templateField is a field of the YAML file in the syntax of package text/template. Its zero value means that the
 // field is missing.
-type templateField struct{ *template.Template }
+type templateField struct {
+	*template.Template
+	source *yaml.Node
+}
 
 var templateFuncs = template.FuncMap{
 	"base64": func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) },
+	"quote":  process.ShellQuote,
 }
 
 // templateError matches the beginning of an error of package text/template, with its line.
 var templateError = regexp.MustCompile(`^template: :(\d+)(:\d+)?: (executing "" )?| in type \S+$`)
 
-// UnmarshalYAML also executes the template, so that a wrong name is found with its line.
+// UnmarshalYAML parses the template. Wrong names are found later, by [file.checkTemplates].
 func (t *templateField) UnmarshalYAML(node *yaml.Node) (err error) {
 	if node.Kind != yaml.ScalarNode {
 		return fmt.Errorf("line %d: want a text. Put it in quotes if it begins with {{ or [", node.Line)
 	}
-	t.Template, err = template.New("").Funcs(templateFuncs).Parse(node.Value)
-	if err == nil {
-		hosts := []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"}
-		try := func(n programiface.Node) error {
-			return t.Execute(io.Discard, templateData{server: serverOf(n), Other: serverOf(n)})
-		}
-		err = cmp.Or(try(programiface.Node{Host: hosts[0], Hosts: hosts}),
-			try(programiface.Node{Number: 1, Host: hosts[1], Hosts: hosts, Restarted: true, Joining: true}))
+	t.source = node
+	t.Template, err = template.New("").Funcs(templateFuncs).Option("missingkey=error").Parse(node.Value)
+	if err != nil {
+		return t.locate(err)
 	}
-	if err == nil {
-		return nil
-	}
-	line := node.Line
-	if match := templateError.FindStringSubmatch(err.Error()); match != nil && node.Style == yaml.LiteralStyle {
+	return nil
+}
+
+// locate replaces the position in an error of package text/template with the line in the YAML file.
+func (t templateField) locate(err error) error {
+	line := t.source.Line
+	if match := templateError.FindStringSubmatch(err.Error()); match != nil && t.source.Style == yaml.LiteralStyle {
 		within, _ := strconv.Atoi(match[1])
 		line += within
 	}
-	return fmt.Errorf("line %d: %s", line, templateError.ReplaceAllString(err.Error(), ""))
+	text := templateError.ReplaceAllString(err.Error(), "")
+	text = strings.Replace(text, "map has no entry for key", "the field settings does not list", 1)
+	return fmt.Errorf("line %d: %s", line, text)
+}
+
+// checkTemplates executes all templates, so that a wrong name is found with its line before any run.
+func (f *file) checkTemplates() error {
+	for _, t := range f.templates() {
+		for _, v := range f.sampleData() {
+			if err := t.Execute(io.Discard, v); err != nil {
+				return t.locate(err)
+			}
+		}
+	}
+	return nil
+}
+
+// templates returns the templates of the file, in the order of their lines.
+func (f *file) templates() []templateField {
+	all := []templateField{f.Command, f.UpgradeFrom, f.Init}
+	all = slices.AppendSeq(all, maps.Values(f.Env))
+	all = slices.AppendSeq(all, maps.Values(f.Files))
+	for _, r := range f.Client.HTTP {
+		all = append(all, r.Request, r.Body)
+		all = slices.AppendSeq(all, maps.Values(r.Headers))
+	}
+	for _, c := range f.Client.CLI {
+		all = append(all, c.Command, c.Stdin)
+	}
+
+	all = slices.DeleteFunc(all, func(t templateField) bool { return !t.isSet() })
+	slices.SortFunc(all, func(a, b templateField) int { return cmp.Compare(a.source.Line, b.source.Line) })
+	return all
+}
+
+// sampleData returns data that reach the usual branches of a template: the first server and a later one, with each
+// value of each setting.
+func (f *file) sampleData() (samples []templateData) {
+	rounds := 1
+	for _, values := range f.Settings {
+		rounds = max(rounds, len(values))
+	}
+
+	hosts := []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"}
+	for round := range rounds {
+		settings := map[string]string{}
+		for name, values := range f.Settings {
+			settings[name] = "" // An empty list is reported later.
+			if len(values) > 0 {
+				settings[name] = values[round%len(values)]
+			}
+		}
+		for _, n := range []programiface.Node{
+			{Host: hosts[0], Hosts: hosts, Settings: settings},
+			{Number: 1, Host: hosts[1], Hosts: hosts, Settings: settings, Restarted: true, Joining: true},
+		} {
+			v := f.dataFor(n)
+			v.Other = v.server
+			samples = append(samples, v)
+		}
+	}
+	return samples
 }
 
 func (t templateField) isSet() bool { return t.Template != nil }
