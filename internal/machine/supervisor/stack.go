@@ -5,6 +5,7 @@ package supervisor
 import (
 	"bytes"
 	"debug/elf"
+	"encoding/binary"
 	"fmt"
 	"strconv"
 	"strings"
@@ -86,10 +87,33 @@ type frame struct {
 	rbp uint64
 }
 
+// A stackReader reads the stack of a stopped thread a page at a time, because a page costs little more than a word.
+type stackReader struct {
+	thread *thread
+	addr   uint64 // of the page in data, or 0
+	data   [pageSize]byte
+}
+
+// word returns the word at addr, or 0 if it cannot be read.
+func (r *stackReader) word(addr uint64) uint64 {
+	offset := addr % pageSize
+	if offset+wordSize > pageSize {
+		return copyIn[uint64](r.thread, addr)
+	}
+
+	if page := addr - offset; page != r.addr {
+		r.addr = page
+		filled := r.thread.readIovecs(r.data[:], iovec{base: page, len: pageSize})
+		clear(r.data[len(filled):])
+	}
+	return binary.LittleEndian.Uint64(r.data[offset:])
+}
+
 // stackTrace returns a line such as "\t/usr/bin/server+0x1a2b\n" for each frame, innermost first. The addresses are
 // those in the ELF files. The trace ends at the first frame that cannot be unwound.
 func (t *thread) stackTrace() (text []byte) {
 	f := frame{pc: t.regs.Rip - 1, rsp: t.regs.Rsp, rbp: t.regs.Rbp}
+	stack := stackReader{thread: t}
 	for depth := range maxFrames {
 		isInnermost := depth == 0
 		m := t.moduleAt(f.pc, isInnermost)
@@ -102,7 +126,7 @@ func (t *thread) stackTrace() (text []byte) {
 		text = strconv.AppendUint(text, f.pc-m.bias, 16)
 		text = append(text, '\n')
 
-		caller, ok := t.unwind(m, f)
+		caller, ok := t.unwind(m, f, &stack)
 		if !ok {
 			break
 		}
@@ -112,7 +136,7 @@ func (t *thread) stackTrace() (text []byte) {
 }
 
 // unwind returns the caller of a frame whose code is in m.
-func (t *thread) unwind(m *module, f frame) (caller frame, ok bool) {
+func (t *thread) unwind(m *module, f frame, stack *stackReader) (caller frame, ok bool) {
 	rules := t.image.unwinder.rules
 	rule, isCached := rules[f.pc]
 	if !isCached {
@@ -133,10 +157,10 @@ func (t *thread) unwind(m *module, f frame) (caller frame, ok bool) {
 		return frame{}, false
 	}
 
-	returnAddr := copyIn[uint64](t, cfa-wordSize)
+	returnAddr := stack.word(cfa - wordSize)
 	caller = frame{pc: returnAddr - 1, rsp: cfa, rbp: f.rbp}
 	if rule.savedRBPOffset != 0 {
-		caller.rbp = copyIn[uint64](t, cfa+uint64(rule.savedRBPOffset))
+		caller.rbp = stack.word(cfa + uint64(rule.savedRBPOffset))
 	}
 	return caller, true
 }
