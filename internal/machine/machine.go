@@ -122,7 +122,7 @@ func (m *Machine) Start(net *labrpc.Network, node *labrpc.Node, command Command,
 
 	start := startBuilt
 	if command.IsNative {
-		start = startSupervisor
+		start = m.startSupervisor
 	}
 	p, err := start(command, m.rand.Uint64(), m.files.dir)
 	if err != nil {

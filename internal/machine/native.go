@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -42,11 +43,12 @@ func nativeEnv(own []string) (env []string) {
 }
 
 // startSupervisor runs this binary again, as the supervisor of a native program.
-func startSupervisor(command Command, seed uint64, root string) (*osProcess, error) {
+func (m *Machine) startSupervisor(command Command, seed uint64, root string) (*osProcess, error) {
 	home, _ := os.Getwd()
 	config, _ := json.Marshal(supervisor.Config{
 		Seed: seed, Path: command.Path, Args: command.Args, Env: nativeEnv(command.Env),
 		Disk: root, Home: home, Dir: cmp.Or(command.Dir, supervisor.Root), HasControl: command.HasControl,
+		DelaysSysmon: m.isClient() || delaysSysmon(m.cluster.config.Seed),
 	})
 	env := []string{supervisor.Variable + "=" + string(config), "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1"}
 	self := Command{Path: "/proc/self/exe", Args: []string{"raftcheck supervisor"}, IsNative: true}
@@ -55,6 +57,13 @@ func startSupervisor(command Command, seed uint64, root string) (*osProcess, err
 		err = fmt.Errorf("%w (%w)", errForbidden, err)
 	}
 	return p, err
+}
+
+// delaysSysmon reports whether the servers of a run get [supervisor.Config.DelaysSysmon]. That hides races between an
+// fsync and other goroutines, so a quarter of the seeds do without it.
+func delaysSysmon(seed uint64) bool {
+	const stream, exactOneIn = 0x5751, 4
+	return rand.New(rand.NewPCG(seed, stream)).IntN(exactOneIn) != 0
 }
 
 // A Call is a syscall of a native program.

@@ -38,4 +38,7 @@ type Config struct {
 	Dir string
 	// HasControl gives the program the descriptor [Control].
 	HasControl bool
+	// DelaysSysmon lets the monitor thread of Go programs sleep longer. That saves many steps, but no other goroutine
+	// then runs during a short fsync.
+	DelaysSysmon bool
 }

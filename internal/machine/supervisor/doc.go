@@ -35,7 +35,7 @@
 // The handlers are grouped by topic:
 //
 //	processes      task.go, exec.go, exit.go, signal.go, futex.go
-//	time           time.go, timer.go, posixtimer.go, vdso.go, clock_linux_amd64.s
+//	time           time.go, timer.go, posixtimer.go, vdso.go, clock_linux_amd64.s, sysmon.go
 //	descriptors    fd.go, poll.go, epoll.go, socket.go, rights.go
 //	I/O            io.go, read.go, write.go, sendfile.go, aio.go
 //	files          path.go, open.go, directory.go, metadata.go, fsync.go, lock.go, mmap.go

@@ -19,6 +19,7 @@ type image struct {
 	// deferredSignals have arrived while the image was being set up, and are sent again afterwards.
 	deferredSignals []unix.Signal
 	unwinder        *unwinder
+	sysmon          sysmonState
 }
 
 // handleExec handles PTRACE_EVENT_EXEC. By now the kernel has killed the other threads, made this one the leader, and

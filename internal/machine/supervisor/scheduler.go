@@ -38,6 +38,8 @@ type scheduler struct {
 	recheck bool
 	// stalls is the test's latest setting for stall injection.
 	stalls stallConfig
+	// delaysSysmon is [Config.DelaysSysmon].
+	delaysSysmon bool
 	// runnable is a buffer for [supervisor.schedule].
 	runnable []*thread
 }
@@ -94,6 +96,12 @@ func (s *supervisor) beginStep() {
 
 // endStep returns control to the test, and says when the machine needs its next step.
 func (s *supervisor) endStep() {
+	for _, t := range s.tasks.threads {
+		if t.isBlocked && t.call.isDelayedSysmon {
+			t.rescheduleSysmon()
+		}
+	}
+
 	wakeup, hasRunnable := s.nextWakeup()
 	idle := protocol.IdleArgs{HasRunnable: hasRunnable}
 	if wakeup != never {

@@ -86,6 +86,7 @@ func init() {
 // namespace, so the kernel kills all of the program's processes when the supervisor exits.
 func (s *supervisor) run(config Config) {
 	runtime.LockOSThread() // Only the thread that has started a program can trace it.
+	s.sched.delaysSysmon = config.DelaysSysmon
 
 	must(devices.Start(devices.Process{
 		Kernel: rawFileSyscall,

@@ -123,7 +123,13 @@ func sysNanosleep(t *thread) result {
 	if t.isInvalidTimeout(t.arg(0)) {
 		return fromErrno(unix.EINVAL)
 	}
-	return t.sleep(t.readTimeout(t.arg(0)), t.arg(1))
+
+	duration := t.readTimeout(t.arg(0))
+	if t.sup.sched.delaysSysmon && t.isSysmonSleep(duration) {
+		t.call.isDelayedSysmon = true
+		duration = maxSysmonSleep
+	}
+	return t.sleep(duration, t.arg(1))
 }
 
 // sysClockNanosleep handles clock_nanosleep(clockid, flags, request, rem).
