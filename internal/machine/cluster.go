@@ -29,6 +29,9 @@ type Config struct {
 	Members raftiface.Membership
 	// LogsCalls means that supervisors report each syscall. See [Cluster.Calls].
 	LogsCalls bool
+
+	// noShortcuts is [supervisor.Config.NoShortcuts]. Only tests set it.
+	noShortcuts bool
 }
 
 // A Cluster holds the machines of a run. Its methods, and those of its machines, are safe for concurrent use.

@@ -49,6 +49,7 @@ func (m *Machine) startSupervisor(command Command, seed uint64, root string) (*o
 		Seed: seed, Path: command.Path, Args: command.Args, Env: nativeEnv(command.Env),
 		Disk: root, Home: home, Dir: cmp.Or(command.Dir, supervisor.Root), HasControl: command.HasControl,
 		DelaysSysmon: m.isClient() || delaysSysmon(m.cluster.config.Seed),
+		NoShortcuts:  m.cluster.config.noShortcuts,
 	})
 	env := []string{supervisor.Variable + "=" + string(config), "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1"}
 	self := Command{Path: "/proc/self/exe", Args: []string{"raftcheck supervisor"}, IsNative: true}

@@ -27,11 +27,12 @@ func requireTools(t *testing.T, names ...string) {
 
 // compileNative returns the executable of a file in testdata/native. Only GCC has the nested functions
 // of the probes.
-func compileNative(t *testing.T, source string) string {
+func compileNative(t *testing.T, source string, flags ...string) string {
 	compiler := map[string]string{".c": "gcc", ".cc": "g++"}[filepath.Ext(source)]
 	requireTools(t, compiler)
 	path := filepath.Join(t.TempDir(), "probe")
-	output, err := exec.Command(compiler, "-pthread", "-o", path, "testdata/native/"+source).CombinedOutput()
+	args := append([]string{"-pthread", "-o", path, "testdata/native/" + source}, flags...)
+	output, err := exec.Command(compiler, args...).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	return path
 }

@@ -41,4 +41,6 @@ type Config struct {
 	// DelaysSysmon lets the monitor thread of Go programs sleep longer. That saves many steps, but no other goroutine
 	// then runs during a short fsync.
 	DelaysSysmon bool
+	// NoShortcuts turns off the answering of syscalls inside the program, to test that it does not change a run.
+	NoShortcuts bool
 }

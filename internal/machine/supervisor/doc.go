@@ -26,6 +26,7 @@
 //	scheduler.go   steps, the choice of a thread, and the dispatch to handlers
 //	block.go       how a syscall blocks
 //	ptrace.go      running a tracee; skipping, rewriting and injecting syscalls
+//	shortcut.go    answering syscalls without a stop, with shortcut_linux_amd64.s, patch.go and x86.go
 //	memory.go      access to a tracee's memory
 //	watchdog.go    threads that make no syscalls, and the memory limit
 //	stack.go       stack traces, with ehframe.go for the unwinding rules

@@ -20,6 +20,13 @@ type image struct {
 	deferredSignals []unix.Signal
 	unwinder        *unwinder
 	sysmon          sysmonState
+
+	// queries are the syscalls that a shortcut may answer, oldest first. There are at most [maxQueries].
+	queries []knownQuery
+	// avoidableStops counts the stops for such syscalls by call site. It may be nil.
+	avoidableStops map[uint64]int
+	// isPatched says that at least one call site takes shortcuts.
+	isPatched bool
 }
 
 // handleExec handles PTRACE_EVENT_EXEC. By now the kernel has killed the other threads, made this one the leader, and
@@ -60,6 +67,7 @@ func (p *process) releaseImage() {
 
 	// The kernel may have closed pipes and released locks, and a parent may be waiting.
 	p.sup.sched.recheck = true
+	p.sup.hostEvents++
 	p.sup.childEvents++
 	p.sup.lockEvents++
 }

@@ -40,6 +40,12 @@ type description struct {
 
 	// mayBlock says that the real file is a pipe, a socket, or an anonymous inode such as an eventfd.
 	mayBlock bool
+	// isPipeOrSocket says that the real file only becomes readable through [supervisor.hostEvents]. emptyAt is the
+	// value of that counter when it was last found not to be readable, or 0.
+	isPipeOrSocket bool
+	emptyAt        int
+	// isSocket says that the real file is a socket, which includes the placeholder of a simulated one.
+	isSocket bool
 	// isScratch says that the file is a regular file in [ScratchDirs], and disappears with the instance.
 	isScratch bool
 	// edges counts the calls of [description.notify], for edge-triggered epoll.
@@ -99,6 +105,7 @@ func (p *process) importFD(fd int32) *description {
 	fs := &p.sup.fs
 	fileType := st.Mode & unix.S_IFMT
 	isAnonymous := fileType == 0 || st.Dev == fs.anonInodeDev
+	isPipeOrSocket := fileType == unix.S_IFIFO || fileType == unix.S_IFSOCK
 	d := &description{
 		sup:       p.sup,
 		hostFD:    uintptr(hostFD),
@@ -106,7 +113,10 @@ func (p *process) importFD(fd int32) *description {
 		isOutput:  fileID{dev: st.Dev, ino: st.Ino} == fs.output,
 		isRandom:  fileType == unix.S_IFCHR && (st.Rdev == devRandom || st.Rdev == devURandom),
 		isScratch: fileType == unix.S_IFREG && st.Dev == fs.scratchDev,
-		mayBlock:  fileType == unix.S_IFIFO || fileType == unix.S_IFSOCK || isAnonymous,
+		mayBlock:  isPipeOrSocket || isAnonymous,
+
+		isPipeOrSocket: isPipeOrSocket,
+		isSocket:       fileType == unix.S_IFSOCK,
 	}
 	p.installFD(fd, d)
 	return d
@@ -164,6 +174,7 @@ func (d *description) release() {
 	const invalidFD = math.MaxInt32
 	rawSyscall(unix.SYS_CLOSE, d.hostFD)
 	d.hostFD = invalidFD
+	d.sup.hostEvents++
 
 	switch {
 	case d.socket != nil:

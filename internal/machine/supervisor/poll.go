@@ -62,11 +62,19 @@ func (t *thread) hasEventsToRead(d *description) bool {
 // isReady reports whether a read (POLLIN) or a write (POLLOUT) would return at once, possibly with an error.
 func (t *thread) isReady(d *description, event uint32) bool { return t.readiness(d, event) != 0 }
 
-// pollHost polls the real file without waiting.
+// pollHost polls the real file without waiting. An empty pipe or socket is not polled again until it may have changed.
 func (d *description) pollHost(wanted uint32) uint32 {
+	isCacheable := d.isPipeOrSocket && wanted == unix.POLLIN
+	if isCacheable && d.emptyAt == d.sup.hostEvents {
+		return 0
+	}
+
 	const count, timeout = 1, 0
 	p := unix.PollFd{Fd: int32(d.hostFD), Events: int16(wanted)}
 	unix.RawSyscall(unix.SYS_POLL, uintptr(unsafe.Pointer(&p)), count, timeout)
+	if isCacheable && p.Revents == 0 {
+		d.emptyAt = d.sup.hostEvents
+	}
 	return uint32(uint16(p.Revents))
 }
 

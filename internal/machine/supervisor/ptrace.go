@@ -81,6 +81,12 @@ func (t *thread) resume(request uintptr) {
 	// stops must leave no trace.
 	*s.shared.clock = vdsoClock{wallOffset: s.clock.wallOffset, readsLeft: clockReadsPerStop}
 
+	// A syscall that the kernel runs may change any result, so no shortcuts can follow it.
+	usesKernel := t.sysno() != noSyscall
+	if !usesKernel {
+		t.offerShortcuts()
+	}
+
 	signal := noSignal
 	for {
 		s.shared.clock.now = s.clock.now
@@ -91,6 +97,12 @@ func (t *thread) resume(request uintptr) {
 		}
 		status := t.waitForStop()
 		s.clock.now = s.shared.clock.now // Each read of the clock has advanced it.
+		if usesKernel {
+			s.hostEvents++
+		}
+		if t.isDead || !t.watch.hasCaused(status.StopSignal()) { // The watchdog may stop it halfway through a shortcut.
+			t.settleShortcuts()
+		}
 
 		if t.isDead {
 			t.reap()

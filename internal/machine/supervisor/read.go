@@ -29,6 +29,9 @@ func sysPreadv2(t *thread) result {
 // sysRecvfrom handles recvfrom(fd, buf, size, flags, addr, addrlen).
 func sysRecvfrom(t *thread) result {
 	req := t.bufferRequest(devices.CurrentOffset)
+	if req.description != nil && req.socket == nil && !req.isSocket {
+		return fromErrno(unix.ENOTSOCK)
+	}
 	req.msgFlags = t.arg(3)
 	return t.doRead(req, func(r devices.Received) { t.writeWithLength(t.arg(4), t.arg(5), r.Sender) })
 }

@@ -51,7 +51,7 @@ type stallConfig struct {
 	seed     uint64 // selects the eligible syscalls
 }
 
-// A syscallLog records the syscalls that stop a tracee. The test compares the logs of two runs to check that a seed is
+// A syscallLog records the syscalls that have a handler. The test compares the logs of two runs to check that a seed is
 // deterministic.
 type syscallLog struct {
 	enabled bool
@@ -178,7 +178,7 @@ func (t *thread) run() {
 		if s.isStepOver() {
 			return
 		}
-		if preempt := s.random.IntN(preemptOneIn) == 0; preempt {
+		if preempt := rollPreemption(s.source); preempt {
 			return
 		}
 	}
@@ -198,7 +198,7 @@ func (t *thread) handleSyscall() (completed bool) {
 	}
 
 	handle := t.sup.syscalls.handler(number)
-	r := handle(t)
+	r := t.handleAndLearn(handle)
 	if r == blocked || t.isDead {
 		return false
 	}
@@ -240,7 +240,7 @@ func (t *thread) finishSyscall(number uint64) {
 // maybeStall sometimes blocks the thread before its syscall, while the test injects stalls.
 func (t *thread) maybeStall() {
 	stalls := t.sup.sched.stalls
-	if stalls.oneIn == 0 || len(t.threads) == 1 || !stalls.isEligible(t.tid, t.sysno()) {
+	if !t.mayStall(t.sysno()) {
 		return
 	}
 	if roll := t.sup.random.Int64N(stalls.oneIn); roll != 0 {
@@ -250,6 +250,12 @@ func (t *thread) maybeStall() {
 	devices.Report(protocol.Record{Kind: protocol.Stalled})
 	delay := devices.RandomDuration(stalls.maxDelay)
 	t.block(wait{deadline: t.now() + int64(delay)})
+}
+
+// mayStall reports whether a syscall of the thread can be stalled at present.
+func (t *thread) mayStall(number uint64) bool {
+	stalls := t.sup.sched.stalls
+	return stalls.oneIn != 0 && len(t.threads) > 1 && stalls.isEligible(t.tid, number)
 }
 
 // isEligible selects a fixed quarter of the pairs of thread and syscall number. If every syscall could stall, all

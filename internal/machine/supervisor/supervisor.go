@@ -19,6 +19,10 @@ type supervisor struct {
 	// random is the source of every choice: which thread runs, how long an fsync takes, and the program's random bytes.
 	// The order in which it is used must depend on nothing but the seed and the program.
 	random *rand.Rand
+	source *rand.PCG // the state of random
+
+	// usesShortcuts is the opposite of [Config.NoShortcuts].
+	usesShortcuts bool
 
 	clock    clock
 	sched    scheduler
@@ -34,6 +38,10 @@ type supervisor struct {
 	// released a file lock. See [thread.executeOrBlock].
 	childEvents int
 	lockEvents  int
+
+	// hostEvents counts the events that may have made a real pipe or socket readable, starting at 1. Code that writes
+	// to one or closes one must increment it. See [description.pollHost].
+	hostEvents int
 
 	// futexWaits counts the futex waits so far, which orders the waiters.
 	futexWaits int
@@ -58,12 +66,15 @@ type supervisor struct {
 
 // newSupervisor returns a supervisor without a program. It does not change the calling process.
 func newSupervisor(seed uint64) *supervisor {
+	source := rand.NewPCG(seed, 0)
 	s := &supervisor{
-		random:    rand.New(rand.NewPCG(seed, 0)),
-		fs:        newFileSystem(),
-		aio:       aioState{contexts: map[uint64]*aioContext{}},
-		syscalls:  indexSyscalls(),
-		callerIDs: map[string]int64{},
+		random:     rand.New(source),
+		source:     source,
+		hostEvents: 1,
+		fs:         newFileSystem(),
+		aio:        aioState{contexts: map[uint64]*aioContext{}},
+		syscalls:   indexSyscalls(),
+		callerIDs:  map[string]int64{},
 	}
 	s.timers.clock = &s.clock
 	return s
@@ -87,6 +98,7 @@ func init() {
 func (s *supervisor) run(config Config) {
 	runtime.LockOSThread() // Only the thread that has started a program can trace it.
 	s.sched.delaysSysmon = config.DelaysSysmon
+	s.usesShortcuts = !config.NoShortcuts
 
 	must(devices.Start(devices.Process{
 		Kernel: rawFileSyscall,

@@ -161,6 +161,8 @@ func (p *process) addChild(pid int) *process {
 	child := p.sup.addProcess(pid)
 	child.image = p.image
 	child.image.unwinder = newUnwinder() // The two processes may load different libraries from now on.
+	child.image.queries = nil
+	child.image.avoidableStops = nil
 	for fd, d := range p.fds {
 		if isPinned := fd < 0; !isPinned {
 			child.installFD(fd, d)

@@ -21,8 +21,8 @@ import (
 
 // The shared memory has four pages.
 const (
-	sharedCodeOffset  = iota * pageSize // the clock functions
-	sharedClockOffset                   // a [vdsoClock], which the code expects in the page after its own
+	sharedCodeOffset  = iota * pageSize // the clock functions, the shortcut function and its trampolines
+	sharedClockOffset                   // a [vdsoClock] and a [shortcutTable]; must follow the code
 	sharedArgsOffset                    // see [thread.stageArgument]
 	sharedZerosOffset                   // never written; see [sysIoSetup]
 	sharedSize
@@ -33,6 +33,8 @@ const (
 	sharedPath = supervisorDir + "/shared"
 	// clockFunctionSize is the number of bytes that are copied of each clock function.
 	clockFunctionSize = 128
+	// shortcutOffset is the place of the shortcut function, after the three clock functions.
+	shortcutOffset = sharedCodeOffset + 3*clockFunctionSize
 	// clockReadsPerStop is how often a thread may read the clock before it makes a real syscall. That stop lets the
 	// scheduler preempt a thread that polls the clock.
 	clockReadsPerStop = 50
@@ -47,8 +49,13 @@ type vdsoClock struct {
 
 // sharedMemory is the supervisor's view of the memory that it shares with all tracees.
 type sharedMemory struct {
-	data  []byte
-	clock *vdsoClock // points into data
+	data      []byte
+	clock     *vdsoClock     // points into data
+	shortcuts *shortcutTable // points into data
+
+	// trampolines has the offset of each trampoline by its code, and codeEnd is the offset for the next one.
+	trampolines map[string]uint64
+	codeEnd     uint64
 
 	// vdsoSymbols are read from the first tracee, since all have the same vDSO.
 	vdsoSymbols []elf.Symbol
@@ -62,12 +69,16 @@ func (m *sharedMemory) create() {
 	clockGettime, gettimeofday, seconds := clockFunctions()
 	content := make([]byte, sharedSize)
 	copy(content[sharedCodeOffset:], slices.Concat(clockGettime[:], gettimeofday[:], seconds[:]))
+	copy(content[shortcutOffset:], shortcutFunction()[:])
 	check(os.WriteFile(sharedPath, content, 0o666))
 
 	fd := must(unix.Open(sharedPath, unix.O_RDWR, 0))
 	defer unix.Close(fd)
 	m.data = must(unix.Mmap(fd, 0, sharedSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED))
 	m.clock = (*vdsoClock)(unsafe.Pointer(&m.data[sharedClockOffset]))
+	m.shortcuts = (*shortcutTable)(unsafe.Pointer(&m.data[sharedClockOffset+unsafe.Sizeof(*m.clock)]))
+	m.trampolines = map[string]uint64{}
+	m.codeEnd = shortcutOffset + shortcutFunctionSize
 }
 
 // stageArgument copies data to an offset in the shared argument page, and returns its address in the tracee. It is for
@@ -151,8 +162,7 @@ func errorStub(errno unix.Errno) []byte {
 // jumpStub returns the instruction that jumps from addr to target.
 func jumpStub(addr, target uint64) []byte {
 	// The displacement counts from the end of the instruction.
-	const size = 5
-	return binary.LittleEndian.AppendUint32([]byte{0xe9}, uint32(target-(addr+size))) // jmp target
+	return binary.LittleEndian.AppendUint32([]byte{0xe9}, uint32(target-(addr+jumpSize))) // jmp target
 }
 
 // emulateRDTSC is called after SIGSEGV. If the faulting instruction is RDTSC or RDTSCP, which PR_TSC_SIGSEGV forbids,

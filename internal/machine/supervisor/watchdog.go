@@ -63,6 +63,9 @@ type watchState struct {
 	nextInspection time.Duration // the value of cpuUsed at which the thread is stopped
 	asleep         time.Duration // the real time since cpuUsed last grew
 
+	// shortcuts is the number of shortcuts that the thread had taken when this state was reset.
+	shortcuts int64
+
 	// history has the result of [thread.fingerprint] for each single step. It is nil outside of an inspection.
 	history []unix.PtraceRegs
 	// pausePoint is the state in which to pause the thread. It is nil until a loop is found.
@@ -151,6 +154,12 @@ func (t *thread) handleWatchdogStop(request uintptr) (paused bool) {
 	saved := t.regs
 	t.loadRegs()
 
+	// A shortcut is progress like any other syscall, so the observation starts over.
+	if taken := t.sup.shared.shortcuts.taken; taken > w.shortcuts {
+		*w = watchState{shortcuts: taken}
+		t.spins = 0
+	}
+
 	// The stop is useless if the thread is in a syscall, or has made one since SIGSTOP was sent.
 	errno := unix.Errno(-t.regs.Rax)
 	interruptedSyscall := t.sysno() != noSyscall && ERESTARTSYS <= errno && errno <= ERESTART_RESTARTBLOCK
@@ -185,6 +194,7 @@ func (t *thread) handleWatchdogStop(request uintptr) (paused bool) {
 
 // pause blocks a spinning thread for a virtual time that doubles with each consecutive pause.
 func (t *thread) pause() {
+	t.settleShortcuts()
 	t.block(wait{deadline: t.now() + maxStepDuration<<min(t.spins, maxBackoffShift)})
 	t.spins++
 }

@@ -147,6 +147,7 @@ func (d *description) writeToHost(data []byte) result {
 		defer d.setStatusFlags(flags)
 	}
 	d.sup.sched.recheck = true
+	d.sup.hostEvents++
 	return rawSyscall(unix.SYS_WRITE, d.hostFD, uintptr(unsafe.Pointer(unsafe.SliceData(data))), uintptr(len(data)))
 }
 
