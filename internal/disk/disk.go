@@ -131,7 +131,8 @@ func (d *Disk) All() iter.Seq2[string, *File] {
 // locate returns the name for a path. Its directory must exist.
 func (d *Disk) locate(at string) (name, error) {
 	at = path.Clean(at)
-	if dir := d.Lookup(path.Dir(at)); dir != nil && dir.IsDir() && at != "." && fs.ValidPath(at) {
+	isValid := fs.ValidPath(strings.ToValidUTF8(at, "?")) // Linux does not require UTF-8.
+	if dir := d.Lookup(path.Dir(at)); dir != nil && dir.IsDir() && at != "." && isValid {
 		return name{dir, path.Base(at)}, nil
 	}
 	return name{}, &fs.PathError{Op: "find the directory of", Path: at, Err: fs.ErrNotExist}

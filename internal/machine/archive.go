@@ -22,13 +22,16 @@ func archive(dir fs.ReadLinkFS) ([]byte, error) {
 	return packed.Bytes(), errors.Join(addErr, tarErr, gzipErr)
 }
 
-// withoutSpecialFiles hides the sockets, pipes and devices of a directory.
+// withoutSpecialFiles hides the sockets, pipes and devices of a directory, and the names that package fs refuses
+// because they are not UTF-8.
 type withoutSpecialFiles struct{ fs.ReadLinkFS }
 
 // ReadDir implements [fs.ReadDirFS].
 func (dir withoutSpecialFiles) ReadDir(name string) ([]fs.DirEntry, error) {
 	entries, err := fs.ReadDir(dir.ReadLinkFS, name)
-	isSpecial := func(e fs.DirEntry) bool { return e.Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 }
+	isSpecial := func(e fs.DirEntry) bool {
+		return e.Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 || !fs.ValidPath(e.Name())
+	}
 	return slices.DeleteFunc(entries, isSpecial), err
 }
 

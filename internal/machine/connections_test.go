@@ -35,7 +35,7 @@ func TestSocketsOfOneMachine(t *testing.T) {
 		"route":     "127.0.1.1",
 		"reuse":     "address already in use",
 		"unixgram":  "1999 no such file or directory",
-		"info":      "0 <nil>",
+		"info":      "7 <nil>",
 		"options":   "20000 15",
 		"once":      "connection reset by peer, broken pipe, EOF",
 	} {

@@ -80,7 +80,8 @@ func repeatedOutput(t *testing.T, path string, seed uint64, args ...string) stri
 }
 
 func TestSupervisorBehavesAsLinux(t *testing.T) {
-	const probes = "threads processes signals clocks timers polls tcp udp files mappings locks aio scripts"
+	const probes = "threads processes signals clocks timers polls tcp udp files mappings locks aio scripts " +
+		"buffers directories robust"
 	for _, probe := range strings.Fields(probes) {
 		t.Run(probe, func(t *testing.T) {
 			if probe == "scripts" {
@@ -104,7 +105,7 @@ func TestSupervisorBehavesAsLinux(t *testing.T) {
 func TestRandomNumbersComeFromTheSeed(t *testing.T) {
 	path := compileNative(t, "random.cc")
 	first, second := strings.Fields(repeatedOutput(t, path, 1)), strings.Fields(repeatedOutput(t, path, 2))
-	require.Len(t, first, 5)
+	require.Len(t, first, 6)
 	for i := range first {
 		require.NotEqual(t, first[i], second[i], "source %d", i)
 	}

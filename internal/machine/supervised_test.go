@@ -47,7 +47,7 @@ func TestNativeProgramsLosePower(t *testing.T) {
 			require.Equal(t, []string{"new"}, contents)
 		})
 	}
-	for _, how := range []string{"other-page", "only-path", "other-disk", "read-only", "bad-flags"} {
+	for _, how := range []string{"other-page", "only-path", "other-disk", "read-only", "bad-flags", "unmapped"} {
 		t.Run(how, func(t *testing.T) {
 			contents, _ := crash(t, "pretend", how)
 			require.Contains(t, contents, "old")
@@ -59,6 +59,24 @@ func TestNativeProgramsRepeat(t *testing.T) {
 	path := compileNative(t, "simulated.c")
 	for _, args := range []string{"spin memory", "spin long", "spin getppid", "spin rdtsc", "compute", "times"} {
 		t.Run(args, func(t *testing.T) { require.NotEmpty(t, repeatedOutput(t, path, 1, strings.Fields(args)...)) })
+	}
+}
+
+// A test cannot set the host's clock, so the expected times are those of clock_settime(2).
+func TestAbsoluteTimeoutsFollowTheWallClock(t *testing.T) {
+	path := compileNative(t, "simulated.c")
+	for _, how := range []string{"cond", "sleep", "timerfd", "relative"} {
+		for jump, want := range map[time.Duration]string{-time.Minute: "63", time.Second: "2", time.Minute: "1"} {
+			if how == "relative" {
+				want = "3"
+			}
+			onNativeBench(t, path, 1, func(b *bench) {
+				b.start(0, "wall", how)
+				b.net.Sleep(time.Second)
+				b.Machine(0).SetClock(jump, 100)
+				require.Equal(b, want, b.printed(0, time.Hour), "%s with a jump of %v", how, jump)
+			})
+		}
 	}
 }
 

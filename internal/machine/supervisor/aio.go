@@ -157,7 +157,11 @@ func (t *thread) startAIO(d *description, cb iocb) (complete func() result) {
 		return func() result { return r }
 
 	case IOCB_CMD_PWRITE, IOCB_CMD_PWRITEV:
-		data := bytes.Clone(t.gather(req, maxCopySize))
+		data, errno := t.gather(req, maxCopySize)
+		if errno != 0 {
+			return func() result { return fromErrno(errno) }
+		}
+		data = bytes.Clone(data)
 		d.refs++
 		return func() result {
 			defer d.release()

@@ -22,6 +22,8 @@ type syscallState struct {
 	start int64
 	// deadline is the time at which the syscall times out, or [never]. See [thread.ensureDeadline].
 	deadline int64
+	// followsWall says that the deadline stands for a time on the wall clock. See [supervisor.setClocks].
+	followsWall bool
 	// restartable says that the syscall starts over after a signal handler with SA_RESTART.
 	restartable bool
 	// sigmaskAddr is the address of the signal mask that applies during the syscall, as for ppoll, or 0.

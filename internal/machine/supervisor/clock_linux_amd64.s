@@ -12,6 +12,9 @@
 #define WALL_CLOCKS 0x821
 #define CLOCK_TAI 11
 
+// FAST_CLOCKS also has the monotonic clocks (1, 4, 6 and 7). Only the supervisor can read the others.
+#define FAST_CLOCKS 0x8f3
+
 // The offsets of the fields of vdsoClock.
 #define NOW 0
 #define WALL_OFFSET 8
@@ -34,9 +37,12 @@
 
 // int clock_gettime(clockid_t clockid, struct timespec *tp)
 TEXT clockGettime<>(SB), NOSPLIT|NOFRAME, $0
-	TICK(clockGettime<>, SYS_clock_gettime)
 	CMPL DI, $CLOCK_TAI
-	JHI  split
+	JHI  slow
+	MOVL $FAST_CLOCKS, DX
+	BTL  DI, DX
+	JCC  slow
+	TICK(clockGettime<>, SYS_clock_gettime)
 	MOVL $WALL_CLOCKS, DX
 	BTL  DI, DX
 	JCC  split
@@ -49,6 +55,11 @@ split:
 	MOVQ AX, (SI)
 	MOVQ DX, 8(SI)
 	XORL AX, AX
+	RET
+
+slow:
+	MOVL $SYS_clock_gettime, AX
+	SYSCALL
 	RET
 
 // int gettimeofday(struct timeval *tv, struct timezone *tz)

@@ -3,14 +3,8 @@
 package supervisor
 
 import (
-	"bytes"
-	"cmp"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"path/filepath"
-	"slices"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -205,49 +199,4 @@ func recordCreation(path string) (mode uint32) {
 		touchParent(path)
 	}
 	return st.Mode
-}
-
-// sysGetdents64 handles getdents64(fd, dirp, count).
-func sysGetdents64(t *thread) result {
-	if n := t.execute(); n > 0 {
-		entries := t.readBytes(t.arg(1), uint64(n))
-		t.writeBytes(t.arg(1), normalizeDirents(entries))
-	}
-	return executed
-}
-
-// A dirent is the bytes of a struct linux_dirent64, whose length depends on its name.
-type dirent []byte
-
-const (
-	direntReclenOffset = int(unsafe.Offsetof(unix.Dirent{}.Reclen))
-	direntNameOffset   = int(unsafe.Offsetof(unix.Dirent{}.Name))
-)
-
-// ino returns the bytes of d_ino, which the caller may overwrite.
-func (d dirent) ino() []byte { return d[:wordSize] }
-
-func (d dirent) name() []byte {
-	name, _, _ := bytes.Cut(d[direntNameOffset:], []byte{0})
-	return name
-}
-
-// normalizeDirents hides the host's inode numbers and order in the result of one getdents64. Both are derived from a
-// hash of the name. As on ext4, the names are therefore not sorted.
-func normalizeDirents(data []byte) []byte {
-	var entries []dirent
-	for len(data) > direntNameOffset {
-		length := binary.NativeEndian.Uint16(data[direntReclenOffset:])
-		entry := dirent(data[:length])
-		data = data[length:]
-
-		ino := 1 + uint64(crc32.ChecksumIEEE(entry.name())) // Inode 0 would mark a deleted entry.
-		binary.NativeEndian.PutUint64(entry.ino(), ino)
-		entries = append(entries, entry)
-	}
-
-	slices.SortFunc(entries, func(a, b dirent) int {
-		return cmp.Or(bytes.Compare(a.ino(), b.ino()), bytes.Compare(a.name(), b.name()))
-	})
-	return slices.Concat(entries...)
 }

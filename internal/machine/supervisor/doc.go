@@ -39,7 +39,7 @@
 //	time           time.go, timer.go, posixtimer.go, vdso.go, clock_linux_amd64.s, sysmon.go
 //	descriptors    fd.go, poll.go, epoll.go, socket.go, rights.go
 //	I/O            io.go, read.go, write.go, sendfile.go, aio.go
-//	files          path.go, open.go, directory.go, metadata.go, fsync.go, lock.go, mmap.go
+//	files          path.go, open.go, directory.go, getdents.go, metadata.go, fsync.go, lock.go, mmap.go
 //	the machine    system.go, random.go
 //	/etc, /proc    synthetic.go, proctask.go, procnet.go
 //
@@ -71,6 +71,9 @@
 // Keep new state in [supervisor], [process], [thread] or [description]. For the state of a process, decide what happens
 // at a fork ([process.addChild]), an exec ([thread.handleExec]) and an exit ([process.reap]). The last two share
 // [process.releaseImage]. A handler must not depend on real time or on the iteration order of a map.
+//
+// The long test TestCPython runs CPython's own tests in the same two ways. ../testdata/cpython/gaps.yaml attributes
+// each difference to a gap in the table, so remove the entry when you close a gap.
 //
 // Some tests need a syscall that is unsupported, and use msgget. They are in other packages, so search the
 // repository for the name of your syscall with git grep -i, and give any such test another one.

@@ -70,6 +70,7 @@ func (p *process) releaseImage() {
 	p.sup.hostEvents++
 	p.sup.childEvents++
 	p.sup.lockEvents++
+	p.sup.wakeRobustWaiters()
 }
 
 // setUpImage runs before the first instruction of an executable. It replaces the two sources of nondeterminism that the

@@ -145,6 +145,7 @@ func sysExit(t *thread) result {
 	t.ptraceResume(unix.PTRACE_CONT, noSignal)
 	t.waitForStop()
 	t.wakeJoiner() // The kernel has cleared the futex word, but does not know the waiters.
+	t.sup.wakeRobustWaiters()
 
 	if len(t.process.threads) == 1 {
 		if leader := t.process.threads[0]; leader.inSyscall && leader.sysno() == unix.SYS_EXIT {

@@ -48,6 +48,8 @@ type description struct {
 	isSocket bool
 	// isScratch says that the file is a regular file in [ScratchDirs], and disappears with the instance.
 	isScratch bool
+	// listing has a directory's entries as of the last getdents from its beginning, or is nil.
+	listing []dirent
 	// edges counts the calls of [description.notify], for edge-triggered epoll.
 	edges uint64
 }

@@ -43,6 +43,7 @@ func sysFutex(t *thread) result {
 	case FUTEX_WAIT_BITSET:
 		f.bitset = uint32(t.arg(5))
 		if op&FUTEX_CLOCK_REALTIME != 0 {
+			t.call.followsWall = true
 			return t.futexWait(f, t.sup.clock.wall())
 		}
 		return t.futexWait(f, t.now())
@@ -115,4 +116,16 @@ func (p *process) futexWake(f futex, n int32) result {
 		t.unblock()
 	}
 	return result(min(len(woken), limit))
+}
+
+// wakeRobustWaiters must be called after threads have died. The kernel has marked their robust futexes with
+// FUTEX_OWNER_DIED, but does not know the waiters. Such futexes are always shared, so it is enough to wake the waiters
+// of the shared futexes whose word has changed.
+func (s *supervisor) wakeRobustWaiters() {
+	for _, t := range s.tasks.threads {
+		if w := &t.call.futex; w.isShared && !w.isWoken && copyIn[int32](t, w.addr) != t.intArg(2) {
+			w.isWoken = true
+			t.unblock()
+		}
+	}
 }

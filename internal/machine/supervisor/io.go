@@ -64,6 +64,18 @@ func (t *thread) finishBatch(first result) result {
 	return 1
 }
 
+// isRefusedByKernel reports whether the syscall can be passed through, because it fails without any effect.
+func (t *thread) isRefusedByKernel(req ioRequest) bool {
+	if req.description == nil || len(req.buffers) > UIO_MAXIOV {
+		return true
+	}
+	switch t.sysno() {
+	case unix.SYS_PREAD64, unix.SYS_PREADV, unix.SYS_PWRITE64, unix.SYS_PWRITEV:
+		return req.offset < 0 || req.mayBlock
+	}
+	return req.offset != devices.CurrentOffset && req.mayBlock
+}
+
 // size returns the total length of the buffers, up to [maxCopySize].
 func (req ioRequest) size() int {
 	total := 0
@@ -101,20 +113,27 @@ func (s *supervisor) tempBuffer(n int) []byte {
 }
 
 // gather returns up to limit bytes that the syscall has not written yet, in the [supervisor.tempBuffer]. It adds them
-// to the syscall's checksum.
-func (t *thread) gather(req ioRequest, limit int) []byte {
+// to the syscall's checksum. It fails with EFAULT if the first byte is not readable.
+func (t *thread) gather(req ioRequest, limit int) ([]byte, unix.Errno) {
 	buffer := t.sup.tempBuffer(min(req.size()-t.call.transferred, limit))
 	data := t.readIovecs(buffer, req.buffersAfter(t.call.transferred)...)
+	if len(data) == 0 && len(buffer) > 0 {
+		return nil, unix.EFAULT
+	}
 	if t.sup.log.enabled {
 		t.call.checksum = crc32.Update(t.call.checksum, crc32.IEEETable, data)
 	}
-	return data
+	return data, 0
 }
 
 // scatter copies data into the part of the buffers that the syscall has not filled yet. It returns the number of bytes
-// copied, and leaves it to the caller to count them as transferred.
+// copied or EFAULT, and leaves it to the caller to count them as transferred.
 func (t *thread) scatter(req ioRequest, data []byte) result {
-	return result(t.writeIovecs(data, req.buffersAfter(t.call.transferred)...))
+	n := t.writeIovecs(data, req.buffersAfter(t.call.transferred)...)
+	if n == 0 && len(data) > 0 {
+		return fromErrno(unix.EFAULT)
+	}
+	return result(n)
 }
 
 // transferredOr returns the number of bytes transferred, or r if there are none. As in Linux, an error after partial

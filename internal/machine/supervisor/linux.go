@@ -77,11 +77,16 @@ const (
 	POLLWRNORM = 0x100
 )
 
+// CPUCLOCK_PERTHREAD_MASK marks the CPU-time clock of a thread, from linux/posix-timers.h.
+const CPUCLOCK_PERTHREAD_MASK = 4
+
 // Miscellaneous constants.
 const (
 	ADDR_NO_RANDOMIZE = 0x40000 // the personality without address space randomization
 	CPUCLOCK_SCHED    = 2       // the CPU-time clock that counts user and system time exactly
 	TASK_COMM_LEN     = 16      // the size of a thread's name, including the final NUL
+	MAX_NICE          = 19      // the lowest priority
+	UIO_MAXIOV        = 1024    // the most buffers of one read or write
 	USER_HZ           = 100     // the ticks per second of a clock_t
 	__USER_CS         = 0x33    // the code segment of a 64-bit program
 	__O_TMPFILE       = unix.O_TMPFILE &^ unix.O_DIRECTORY

@@ -10,7 +10,8 @@ import (
 )
 
 // These functions access a tracee's memory. They do not report bad addresses: a read yields zeros or fewer bytes, and a
-// write is dropped. So handlers need no check for optional pointers, but never fail with EFAULT either.
+// write is dropped. So handlers need no check for optional pointers, but do not fail with EFAULT either. The
+// exceptions are the buffers of reads and writes: see [thread.gather] and [thread.scatter].
 
 const (
 	// null is the null pointer of a tracee.

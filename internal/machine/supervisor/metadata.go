@@ -151,28 +151,27 @@ func (t *thread) doChmod(p pathAt) result {
 	return executed
 }
 
-// fileTimes is the argument of utimensat. The simulated disk only keeps the time at mtimeIndex.
+// fileTimes is the argument of utimensat: the access time and the modification time.
 type fileTimes = [2]syscall.Timespec
-
-const mtimeIndex = 1
 
 // sysUtime handles utime(path, times).
 func sysUtime(t *thread) result {
 	var times *fileTimes
 	if addr := t.arg(1); addr != null {
-		times = &fileTimes{mtimeIndex: {Sec: copyIn[unix.Utimbuf](t, addr).Modtime}}
+		buf := copyIn[unix.Utimbuf](t, addr)
+		times = &fileTimes{{Sec: buf.Actime}, {Sec: buf.Modtime}}
 	}
-	return t.doUtimes(t.pathArg(0), times)
+	return t.doUtimes(t.resolve(t.pathArg(0)), times)
 }
 
 // sysUtimes handles utimes(path, times).
 func sysUtimes(t *thread) result {
 	var times *fileTimes
 	if addr := t.arg(1); addr != null {
-		mtime := copyIn[[2]unix.Timeval](t, addr)[mtimeIndex]
-		times = &fileTimes{mtimeIndex: {Sec: mtime.Sec, Nsec: mtime.Usec * microsecond}}
+		tv := copyIn[[2]unix.Timeval](t, addr)
+		times = &fileTimes{syscall.NsecToTimespec(tv[0].Nano()), syscall.NsecToTimespec(tv[1].Nano())}
 	}
-	return t.doUtimes(t.pathArg(0), times)
+	return t.doUtimes(t.resolve(t.pathArg(0)), times)
 }
 
 // sysUtimensat handles utimensat(dirfd, path, times, flags).
@@ -181,16 +180,20 @@ func sysUtimensat(t *thread) result {
 	if addr := t.arg(2); addr != null {
 		times = new(copyIn[fileTimes](t, addr))
 	}
-	return t.doUtimes(t.pathAtArgs(0), times)
+
+	p := t.pathAtArgs(0)
+	if p.path != "" && t.intArg(3)&unix.AT_SYMLINK_NOFOLLOW != 0 {
+		return t.doUtimes(t.resolveEntry(p), times)
+	}
+	return t.doUtimes(t.resolve(p), times)
 }
 
 // doUtimes runs a syscall that sets a file's times, and records them for stat. nil means the current time.
-func (t *thread) doUtimes(p pathAt, times *fileTimes) result {
-	path := t.resolve(p)
+func (t *thread) doUtimes(path string, times *fileTimes) result {
 	if r := t.execute(); r != 0 || !isOnDisk(path) {
 		return executed
 	}
-	if st, exists := stat(path); exists {
+	if st, exists := lstat(path); exists {
 		devices.SetTimes(st.Ino, times)
 	}
 	return executed

@@ -56,14 +56,17 @@ func TestMentionedScratchEntries(t *testing.T) {
 }
 
 func TestDirentsDoNotDependOnTheHost(t *testing.T) {
-	list := func(names string) []byte {
-		var data []byte
-		for i, name := range names {
-			entry := unix.Dirent{Ino: uint64(i), Reclen: 24, Name: [256]int8{int8(name)}}
-			data = append(data, valueBytes(&entry)[:entry.Reclen]...)
+	list := func(names ...string) (entries []dirent) {
+		for _, name := range names {
+			entries = append(entries, dirent{name: name})
 		}
-		return normalizeDirents(data)
+		sortDirents(entries, hashOfName)
+		return entries
 	}
-	require.Len(t, list("abc"), 3*24)
-	require.Equal(t, list("abc"), list("cab"))
+	require.Equal(t, list("a", "b", "c"), list("c", "a", "b"))
+
+	require.Equal(t, hashOfName("plumless"), hashOfName("buckeroo"))
+	colliding := list("plumless", "buckeroo")
+	require.Equal(t, colliding, list("buckeroo", "plumless"))
+	require.Less(t, colliding[0].next, colliding[1].next)
 }

@@ -232,3 +232,9 @@ func (s selectSet) keepReady(fds []unix.PollFd) {
 		}
 	}
 }
+
+// sysInotifyAddWatch handles inotify_add_watch(fd, path, mask).
+func sysInotifyAddWatch(t *thread) result {
+	t.sup.sched.watchesFiles = true
+	return passThrough
+}

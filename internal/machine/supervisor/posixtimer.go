@@ -69,7 +69,7 @@ func sysTimerCreate(t *thread) result {
 
 // checkTimerClock returns 0 if a POSIX timer can use the clock, and otherwise the result of timer_create.
 func (t *thread) checkTimerClock(id int32) result {
-	// CPU time is not simulated, and counting virtual time instead would make an idle program exceed its CPU limits.
+	// Computation takes no virtual time, so a timer on CPU time would not interrupt the loop that it should limit.
 	// A negative ID names the clock of a particular process or thread.
 	if id < 0 || id == unix.CLOCK_PROCESS_CPUTIME_ID || id == unix.CLOCK_THREAD_CPUTIME_ID {
 		return t.failUnsupported(protocol.Optional, "for a CPU-time clock", unix.EOPNOTSUPP)

@@ -57,8 +57,8 @@ func (s *supervisor) inetTable(socketType int) string {
 		if socket == nil || socket.IsStream() != (socketType == unix.SOCK_STREAM) {
 			continue
 		}
-		local, state := parseInet4(socket.Name()), socketState(socket)
-		if local.Family != unix.AF_INET || local.Port == 0 || socket.IsStream() && state == unix.BPF_TCP_CLOSE {
+		local, state := parseInet4(socket.Name()), socket.State()
+		if local.Family != unix.AF_INET || local.Port == 0 || socket.IsStream() && state == devices.TCP_CLOSE {
 			continue
 		}
 
@@ -68,20 +68,6 @@ func (s *supervisor) inetTable(socketType int) string {
 			socket.Unread(), User, inode))
 	}
 	return inetTableHeader + strings.Join(rows, "")
-}
-
-// socketState returns the TCP state of a socket. Linux also uses two of these states for UDP.
-func socketState(socket *devices.Socket) int {
-	_, errno := socket.PeerName()
-	switch events := socket.Events(); {
-	case socket.Option(unix.SOL_SOCKET, unix.SO_ACCEPTCONN)[0] != 0:
-		return unix.BPF_TCP_LISTEN
-	case errno != 0 || events&unix.POLLHUP != 0:
-		return unix.BPF_TCP_CLOSE
-	case events&unix.POLLRDHUP != 0:
-		return unix.BPF_TCP_CLOSE_WAIT
-	}
-	return unix.BPF_TCP_ESTABLISHED
 }
 
 func parseInet4(sockaddr []byte) (a unix.RawSockaddrInet4) {

@@ -20,9 +20,13 @@ func sysReadv(t *thread) result {
 	return t.doRead(t.vectorRequest(devices.CurrentOffset), nil)
 }
 
-// sysPreadv2 handles preadv2(fd, iov, iovcnt, pos_l, pos_h, flags). Unlike preadv, it works on sockets and pipes if the
-// offset is -1.
-func sysPreadv2(t *thread) result {
+// sysPread64 handles pread64(fd, buf, count, offset).
+func sysPread64(t *thread) result {
+	return t.doRead(t.bufferRequest(int64(t.arg(3))), nil)
+}
+
+// sysPreadv handles preadv(fd, iov, iovcnt, pos_l, pos_h) and preadv2, which also has flags and accepts the offset -1.
+func sysPreadv(t *thread) result {
 	return t.doRead(t.vectorRequest(int64(t.arg(3))), nil)
 }
 
@@ -68,13 +72,15 @@ func (t *thread) updateMsghdr(r devices.Received) {
 // doRead handles all reads. onReceive, unless it is nil, is called after a successful read from a simulated socket.
 func (t *thread) doRead(req ioRequest, onReceive func(devices.Received)) result {
 	switch {
-	case req.description == nil: // The kernel returns EBADF.
+	case t.isRefusedByKernel(req):
 		return passThrough
 	case req.socket != nil:
 		return t.readSocket(req, onReceive)
 	case req.isRandom:
 		data := generateBytes(uint64(req.size()))
 		return t.scatter(req, data)
+	case req.isMisalignedRead():
+		return fromErrno(unix.EINVAL)
 	case !req.mayBlock:
 		return passThrough // This includes the simulated disk, whose real files always have the current data.
 	case !req.hasSimulatedReadiness() && !req.isBlocking(): // a real pipe, socket or eventfd with O_NONBLOCK
@@ -94,6 +100,19 @@ func (t *thread) doRead(req ioRequest, onReceive func(devices.Received)) result 
 
 	// The file is readable, and no other thread can drain it before the kernel runs the syscall.
 	return passThrough
+}
+
+// isMisalignedRead reports whether O_DIRECT forbids a read. Linux allows any read at the end of the file.
+func (req ioRequest) isMisalignedRead() bool {
+	if req.file == nil || req.file.Flags&unix.O_DIRECT == 0 || req.size() == 0 {
+		return false
+	}
+	offset := req.offset
+	if offset == devices.CurrentOffset {
+		offset = req.seek(0, unix.SEEK_CUR)
+	}
+	var st unix.Stat_t
+	return req.file.IsMisaligned(offset, req.size()) && unix.Fstat(int(req.hostFD), &st) == nil && offset < st.Size
 }
 
 // waitsForAll reports whether a read from a stream must fill the buffers before it returns.
@@ -146,7 +165,9 @@ func (t *thread) readSocket(req ioRequest, onReceive func(devices.Received)) res
 		if errno != 0 {
 			return t.transferredOr(fromErrno(errno))
 		}
-		t.scatter(req, data[:received.Copied])
+		if r := t.scatter(req, data[:received.Copied]); r < 0 {
+			return t.transferredOr(r)
+		}
 		t.call.transferred += received.Copied
 
 		// Users of EPOLLET take a short read to mean that the socket is empty, so any remaining data is a new edge.

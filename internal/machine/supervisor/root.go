@@ -44,6 +44,7 @@ type fileSystem struct {
 	// These fields do not change after [supervisor.setUpRoot].
 	output       fileID            // of [outputPath]
 	scratchDev   uint64            // the device of [ScratchDirs]
+	procDev      uint64            // the device of /proc
 	anonInodeDev uint64            // the device of eventfds, epoll instances and the like
 	volatileDevs []uint64          // the devices whose files are created anew for each run
 	realStart    time.Time         // when the supervisor started, on the host's clock
@@ -216,6 +217,7 @@ func (fs *fileSystem) identifyDevices() {
 
 	fs.output = fileID{dev: output.Dev, ino: output.Ino}
 	fs.scratchDev = output.Dev
+	fs.procDev = proc.Dev
 	fs.anonInodeDev = anonymous.Dev
 	fs.volatileDevs = []uint64{output.Dev, proc.Dev, memory.Dev}
 }

@@ -31,11 +31,15 @@ type scheduler struct {
 	stepEnd int64
 	// current is the thread that is running or ran last. It is nil before the program's first instruction.
 	current *thread
+	// chargedUntil is the monotonic time up to which the CPU time of current has been counted.
+	chargedUntil int64
 	// preferred, unless it is nil or blocked, runs next in place of a random thread.
 	preferred *thread
 	// recheck says that a blocked thread's condition may have become true. Conditions can cost real syscalls, so they
 	// are only evaluated while recheck is set. Code that can make one true must set it.
 	recheck bool
+	// watchesFiles says that the program uses inotify, so that any access to a file can end a wait.
+	watchesFiles bool
 	// stalls is the test's latest setting for stall injection.
 	stalls stallConfig
 	// delaysSysmon is [Config.DelaysSysmon].
@@ -73,7 +77,7 @@ func (s *supervisor) beginStep() {
 		switch r.Kind {
 		case protocol.Step:
 			step := r.Step()
-			s.clock.set(step.Monotonic, step.Wall)
+			s.setClocks(step.Monotonic, step.Wall)
 			s.sched.stepEnd = s.clock.now + maxStepDuration
 		case protocol.Signal:
 			if s.tasks.main != nil {
@@ -162,6 +166,9 @@ func (s *supervisor) schedule() *thread {
 func (t *thread) run() {
 	s := t.sup
 	s.sched.current = t
+	s.sched.chargedUntil = s.clock.now
+	defer t.chargeCPUTime()
+
 	for {
 		if t.inSyscall {
 			if completed := t.handleSyscall(); !completed {
@@ -216,6 +223,9 @@ func (t *thread) handleSyscall() (completed bool) {
 func (t *thread) finishSyscall(number uint64) {
 	t.work++
 	t.reportStderr(number)
+	if t.sup.sched.watchesFiles {
+		t.sup.sched.recheck = true
+	}
 	if log := &t.sup.log; log.enabled {
 		log.pending = append(log.pending, protocol.Call{
 			At:     t.now(),

@@ -156,8 +156,7 @@ func sysShutdown(t *thread) result {
 	if socket == nil {
 		return passThrough
 	}
-	socket.Shutdown(uintptr(t.intArg(1)))
-	return 0
+	return fromErrno(socket.Shutdown(uintptr(t.intArg(1))))
 }
 
 // sysGetsockname handles getsockname(fd, addr, addrlen).
@@ -210,10 +209,17 @@ func sysGetsockopt(t *thread) result {
 
 	level, name := t.intArg(1), t.intArg(2)
 	value := socket.Option(uintptr(level), uintptr(name))
+	if level == unix.SOL_TCP && name == unix.TCP_INFO && socket.IsStream() {
+		value = make([]byte, unix.SizeofTCPInfo)
+		socket.TCPInfo(value)
+	}
 	if value == nil {
 		return unsimulatedOption(level, name)
 	}
-	t.writeWithLength(t.arg(3), t.arg(4), value)
+
+	// Unlike an address, a truncated option does not report its full length.
+	capacity := int(copyIn[uint32](t, t.arg(4)))
+	t.writeWithLength(t.arg(3), t.arg(4), value[:min(len(value), capacity)])
 	return 0
 }
 

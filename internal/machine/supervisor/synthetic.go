@@ -29,11 +29,11 @@ func fixedFiles() map[string]string {
 	passwd := fmt.Sprintf("root:x:0:0::/root:/bin/sh\nraftcheck:x:%d:%[1]d::%s:/bin/sh\n", User, Root)
 
 	return map[string]string{
-		"/etc/group":         fmt.Sprintf("root:x:0:\nraftcheck:x:%d:\n", User),
+		"/etc/group":         fmt.Sprintf("root:x:0:\nnogroup:x:65534:\nraftcheck:x:%d:\n", User),
 		"/etc/hostname":      hostname() + "\n",
 		"/etc/hosts":         string(devices.Machine.Hosts),
 		"/etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n",
-		"/etc/passwd":        passwd,
+		"/etc/passwd":        passwd + "nobody:x:65534:65534::/:/bin/false\n",
 		"/etc/resolv.conf":   "",
 
 		"/proc/cpuinfo":     "processor\t: 0\nphysical id\t: 0\ncore id\t\t: 0\ncpu cores\t: 1\n\n",

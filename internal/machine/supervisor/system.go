@@ -36,3 +36,30 @@ func sysSchedGetaffinity(t *thread) result {
 	copyOut(t, t.arg(2), onlyFirstCPU)
 	return result(unsafe.Sizeof(onlyFirstCPU))
 }
+
+// sysGetpriority handles getpriority(which, who). The syscall returns 20 minus the nice value.
+func sysGetpriority(t *thread) result {
+	target := t.priorityTarget()
+	if target == nil {
+		return fromErrno(unix.ESRCH)
+	}
+	return result(MAX_NICE + 1 - target.nice)
+}
+
+// sysSetpriority handles setpriority(which, who, nice).
+func sysSetpriority(t *thread) result {
+	target := t.priorityTarget()
+	if target == nil {
+		return fromErrno(unix.ESRCH)
+	}
+	target.nice = min(max(t.intArg(2), -MAX_NICE-1), MAX_NICE)
+	return 0
+}
+
+// priorityTarget returns the thread that the arguments (which, who) name, or nil.
+func (t *thread) priorityTarget() *thread {
+	if t.intArg(0) != unix.PRIO_PROCESS {
+		return t
+	}
+	return t.threadOrSelf(t.intArg(1))
+}

@@ -28,8 +28,8 @@ func syscallTable() []syscallRow {
 		partial(unix.SYS_IOCTL, "ioctl", sysIoctl,
 			"On the disk, requests for the file system fail with `ENOTTY`. For TCP and UDP, `FIONREAD` is the "+
 				"only query that sees the connection."),
-		partial(unix.SYS_PREAD64, "pread64", nil, gapPread),
-		partial(unix.SYS_PWRITE64, "pwrite64", sysPwrite64, gapPwrite),
+		emulated(unix.SYS_PREAD64, "pread64", sysPread64),
+		emulated(unix.SYS_PWRITE64, "pwrite64", sysPwrite64),
 		emulated(unix.SYS_READV, "readv", sysReadv),
 		emulated(unix.SYS_WRITEV, "writev", sysWritev),
 		passedThrough(unix.SYS_ACCESS, "access"),
@@ -64,7 +64,7 @@ func syscallTable() []syscallRow {
 		partial(unix.SYS_RECVFROM, "recvfrom", sysRecvfrom, gapRecv),
 		partial(unix.SYS_SENDMSG, "sendmsg", sysSendmsg, gapSend),
 		partial(unix.SYS_RECVMSG, "recvmsg", sysRecvmsg, gapRecv),
-		partial(unix.SYS_SHUTDOWN, "shutdown", sysShutdown, "Succeeds on a TCP or UDP socket that is not connected."),
+		emulated(unix.SYS_SHUTDOWN, "shutdown", sysShutdown),
 		emulated(unix.SYS_BIND, "bind", sysBind),
 		partial(unix.SYS_LISTEN, "listen", sysListen, "The backlog is ignored for TCP."),
 		emulated(unix.SYS_GETSOCKNAME, "getsockname", sysGetsockname),
@@ -95,7 +95,7 @@ func syscallTable() []syscallRow {
 		emulated(unix.SYS_FDATASYNC, "fdatasync", sysFsync),
 		emulated(unix.SYS_TRUNCATE, "truncate", sysTruncate),
 		emulated(unix.SYS_FTRUNCATE, "ftruncate", sysFtruncate),
-		partial(unix.SYS_GETDENTS, "getdents", nil, "Shows the host's inode numbers and order."),
+		partial(unix.SYS_GETDENTS, "getdents", sysGetdents, gapGetdents),
 		passedThrough(unix.SYS_GETCWD, "getcwd"),
 		passedThrough(unix.SYS_CHDIR, "chdir"),
 		passedThrough(unix.SYS_FCHDIR, "fchdir"),
@@ -158,8 +158,8 @@ func syscallTable() []syscallRow {
 		partial(unix.SYS_STATFS, "statfs", sysStatfs, gapStatfs),
 		partial(unix.SYS_FSTATFS, "fstatfs", sysStatfs, gapStatfs),
 		unsupported(unix.SYS_SYSFS, "sysfs"),
-		passedThrough(unix.SYS_GETPRIORITY, "getpriority"),
-		partial(unix.SYS_SETPRIORITY, "setpriority", sysNoOp, gapNoOp),
+		partial(unix.SYS_GETPRIORITY, "getpriority", sysGetpriority, gapPriority),
+		partial(unix.SYS_SETPRIORITY, "setpriority", sysSetpriority, gapPriority),
 		partial(unix.SYS_SCHED_SETPARAM, "sched_setparam", sysNoOp, gapNoOp),
 		passedThrough(unix.SYS_SCHED_GETPARAM, "sched_getparam"),
 		partial(unix.SYS_SCHED_SETSCHEDULER, "sched_setscheduler", sysNoOp, gapNoOp),
@@ -223,7 +223,7 @@ func syscallTable() []syscallRow {
 		emulated(unix.SYS_TIME, "time", sysTime),
 		partial(unix.SYS_FUTEX, "futex", sysFutex,
 			"`FUTEX_WAKE_OP` and priority inheritance fail with `ENOSYS`. Requeueing wakes all waiters without "+
-				"comparing the value. An absolute timeout ignores later jumps of the wall clock."),
+				"comparing the value."),
 		partial(unix.SYS_SCHED_SETAFFINITY, "sched_setaffinity", sysNoOp, gapNoOp),
 		emulated(unix.SYS_SCHED_GETAFFINITY, "sched_getaffinity", sysSchedGetaffinity),
 		unsupported(unix.SYS_SET_THREAD_AREA, "set_thread_area"),
@@ -240,9 +240,7 @@ func syscallTable() []syscallRow {
 		unsupported(unix.SYS_EPOLL_CTL_OLD, "epoll_ctl_old"),
 		unsupported(unix.SYS_EPOLL_WAIT_OLD, "epoll_wait_old"),
 		unsupported(unix.SYS_REMAP_FILE_PAGES, "remap_file_pages"),
-		partial(unix.SYS_GETDENTS64, "getdents64", sysGetdents64,
-			"Names are not sorted, and their order depends on the host if a directory needs several calls. "+
-				"`d_ino` differs from `st_ino`, and `d_off` is useless for `seekdir`."),
+		partial(unix.SYS_GETDENTS64, "getdents64", sysGetdents, gapGetdents),
 		emulated(unix.SYS_SET_TID_ADDRESS, "set_tid_address", sysSetTidAddress),
 		passedThrough(unix.SYS_RESTART_SYSCALL, "restart_syscall"),
 		unsupported(unix.SYS_SEMTIMEDOP, "semtimedop"),
@@ -250,14 +248,16 @@ func syscallTable() []syscallRow {
 		partial(unix.SYS_TIMER_CREATE, "timer_create", sysTimerCreate,
 			"CPU-time and alarm clocks fail with `EOPNOTSUPP`, which is reported. A timer's pending signal survives "+
 				"`timer_settime`, `timer_delete` and `execve`. "+gapKill),
-		partial(unix.SYS_TIMER_SETTIME, "timer_settime", sysTimerSettime, gapAbstime),
+		emulated(unix.SYS_TIMER_SETTIME, "timer_settime", sysTimerSettime),
 		emulated(unix.SYS_TIMER_GETTIME, "timer_gettime", sysTimerGettime),
 		emulated(unix.SYS_TIMER_GETOVERRUN, "timer_getoverrun", sysTimerGetoverrun),
 		emulated(unix.SYS_TIMER_DELETE, "timer_delete", sysTimerDelete),
 		unsupported(unix.SYS_CLOCK_SETTIME, "clock_settime"),
-		partial(unix.SYS_CLOCK_GETTIME, "clock_gettime", sysClockGettime, gapClocks),
-		partial(unix.SYS_CLOCK_GETRES, "clock_getres", sysClockGetres, gapClocks),
-		partial(unix.SYS_CLOCK_NANOSLEEP, "clock_nanosleep", sysClockNanosleep, gapAbstime),
+		partial(unix.SYS_CLOCK_GETTIME, "clock_gettime", sysClockGettime,
+			"CPU-time clocks count syscalls and reads of the clock, but not computation."),
+		emulated(unix.SYS_CLOCK_GETRES, "clock_getres", sysClockGetres),
+		partial(unix.SYS_CLOCK_NANOSLEEP, "clock_nanosleep", sysClockNanosleep,
+			"CPU-time clocks and invalid clocks behave like `CLOCK_MONOTONIC`."),
 		emulated(unix.SYS_EXIT_GROUP, "exit_group", sysExitGroup),
 		emulated(unix.SYS_EPOLL_WAIT, "epoll_wait", sysEpollWait),
 		partial(unix.SYS_EPOLL_CTL, "epoll_ctl", sysEpollCtl,
@@ -281,8 +281,9 @@ func syscallTable() []syscallRow {
 		unsupported(unix.SYS_KEYCTL, "keyctl"),
 		partial(unix.SYS_IOPRIO_SET, "ioprio_set", sysNoOp, gapNoOp),
 		partial(unix.SYS_IOPRIO_GET, "ioprio_get", sysNoOp, "Always returns 0."),
-		partial(unix.SYS_INOTIFY_INIT, "inotify_init", nil, gapInotify),
-		partial(unix.SYS_INOTIFY_ADD_WATCH, "inotify_add_watch", nil, gapInotify),
+		passedThrough(unix.SYS_INOTIFY_INIT, "inotify_init"),
+		partial(unix.SYS_INOTIFY_ADD_WATCH, "inotify_add_watch", sysInotifyAddWatch,
+			"The events of a rename have the host's cookie."),
 		passedThrough(unix.SYS_INOTIFY_RM_WATCH, "inotify_rm_watch"),
 		unsupported(unix.SYS_MIGRATE_PAGES, "migrate_pages"),
 		partial(unix.SYS_OPENAT, "openat", sysOpenat, gapOpen),
@@ -302,7 +303,7 @@ func syscallTable() []syscallRow {
 		partial(unix.SYS_PPOLL, "ppoll", sysPpoll, "The remaining time is not written back."),
 		unsupported(unix.SYS_UNSHARE, "unshare"),
 		partial(unix.SYS_SET_ROBUST_LIST, "set_robust_list", nil,
-			"The waiters of a robust mutex are not woken when its owner dies."),
+			"A main thread that exits before the other threads keeps its robust mutexes."),
 		passedThrough(unix.SYS_GET_ROBUST_LIST, "get_robust_list"),
 		refused(unix.SYS_SPLICE, "splice", sysSplice, "Fails with `EINVAL`, and is reported."),
 		unsupported(unix.SYS_TEE, "tee"),
@@ -317,7 +318,8 @@ func syscallTable() []syscallRow {
 		passedThrough(unix.SYS_EVENTFD, "eventfd"),
 		partial(unix.SYS_FALLOCATE, "fallocate", sysFallocate,
 			"On the disk, only allocating, punching holes and zeroing are supported."),
-		partial(unix.SYS_TIMERFD_SETTIME, "timerfd_settime", sysTimerfdSettime, gapAbstime),
+		partial(unix.SYS_TIMERFD_SETTIME, "timerfd_settime", sysTimerfdSettime,
+			"`TFD_TIMER_CANCEL_ON_SET` is ignored."),
 		emulated(unix.SYS_TIMERFD_GETTIME, "timerfd_gettime", sysTimerfdGettime),
 		emulated(unix.SYS_ACCEPT4, "accept4", sysAccept),
 		emulated(unix.SYS_SIGNALFD4, "signalfd4", sysSignalfd),
@@ -325,9 +327,9 @@ func syscallTable() []syscallRow {
 		emulated(unix.SYS_EPOLL_CREATE1, "epoll_create1", sysEpollCreate),
 		emulated(unix.SYS_DUP3, "dup3", sysDup),
 		passedThrough(unix.SYS_PIPE2, "pipe2"),
-		partial(unix.SYS_INOTIFY_INIT1, "inotify_init1", nil, gapInotify),
-		partial(unix.SYS_PREADV, "preadv", nil, gapPread),
-		partial(unix.SYS_PWRITEV, "pwritev", sysPwritev, gapPwrite),
+		passedThrough(unix.SYS_INOTIFY_INIT1, "inotify_init1"),
+		emulated(unix.SYS_PREADV, "preadv", sysPreadv),
+		emulated(unix.SYS_PWRITEV, "pwritev", sysPwritev),
 		partial(unix.SYS_RT_TGSIGQUEUEINFO, "rt_tgsigqueueinfo", sysKill, gapKill),
 		refusedQuietly(unix.SYS_PERF_EVENT_OPEN, "perf_event_open", unix.ENOSYS),
 		partial(unix.SYS_RECVMMSG, "recvmmsg", sysRecvmmsg, gapMmsg),
@@ -360,11 +362,10 @@ func syscallTable() []syscallRow {
 		partial(unix.SYS_MLOCK2, "mlock2", sysNoOp, gapNoOp),
 		partial(unix.SYS_COPY_FILE_RANGE, "copy_file_range", sysCopyFileRange,
 			"Fails with `EXDEV` unless the destination is on the disk."),
-		partial(unix.SYS_PREADV2, "preadv2", sysPreadv2,
-			"The offset and flags are ignored for TCP and UDP, and `RWF_NOWAIT` does not prevent blocking."),
+		partial(unix.SYS_PREADV2, "preadv2", sysPreadv,
+			"The flags are ignored for TCP and UDP, and `RWF_NOWAIT` does not prevent blocking."),
 		partial(unix.SYS_PWRITEV2, "pwritev2", sysPwritev2,
-			"Flags other than `RWF_SYNC`, `RWF_DSYNC` and `RWF_APPEND` are ignored, and so is the offset on a "+
-				"pipe or socket."),
+			"Flags other than `RWF_SYNC`, `RWF_DSYNC` and `RWF_APPEND` are ignored."),
 		unsupported(unix.SYS_PKEY_MPROTECT, "pkey_mprotect"),
 		refusedQuietly(unix.SYS_PKEY_ALLOC, "pkey_alloc", unix.ENOSYS),
 		unsupported(unix.SYS_PKEY_FREE, "pkey_free"),
@@ -405,15 +406,11 @@ func syscallTable() []syscallRow {
 
 // These notes are shared by several rows.
 const (
-	gapAbstime = "An absolute time ignores later jumps of the wall clock."
-
 	gapAdjtime = "Returns the wall clock, and ignores adjustments."
-
-	gapClocks = "CPU-time clocks and invalid clocks behave like `CLOCK_MONOTONIC`."
 
 	gapExec = "Starting a 32-bit executable ends the run."
 
-	gapInotify = "A write to the disk does not by itself wake a thread that waits for the event."
+	gapGetdents = "`d_ino` differs from `st_ino` in `/proc` and in the host's directories."
 
 	gapItimer = "`ITIMER_VIRTUAL` and `ITIMER_PROF` are accepted, but never armed."
 
@@ -425,12 +422,12 @@ const (
 	gapNoOp = "Succeeds without checking its arguments, and has no effect."
 
 	gapOpen = "`/proc` has processes, sockets and common settings, as they were when the file was opened. Its " +
-		"other files fail with `ENOENT`, which is reported unless they are optional in Linux. `O_TMPFILE` fails on " +
-		"the disk. `O_DIRECT` does not check alignment."
+		"other files fail with `ENOENT`, which is reported unless they are optional in Linux. A symbolic " +
+		"link into `/proc` reaches the kernel's own file. There are no terminals. `O_TMPFILE` fails on " +
+		"the disk. `O_DIRECT` does not check the alignment of buffers."
 
-	gapPread = "Returns the host's random bytes for `/dev/random` and `/dev/urandom`."
-
-	gapPwrite = "The offset -1, and any offset on a pipe or socket, is ignored instead of refused."
+	gapPriority = "Any nice value is allowed, and none has an effect. A process group or user stands for the " +
+		"caller."
 
 	gapRecv = "TCP and UDP have no control messages, urgent data or error queue. `MSG_PEEK` turns off " +
 		"`MSG_WAITALL`."
@@ -438,17 +435,17 @@ const (
 	gapSend = "For TCP and UDP, control messages are ignored, as are flags other than `MSG_DONTWAIT` and " +
 		"`MSG_NOSIGNAL`."
 
-	gapSockopt = "Options that are not simulated are stored, but have no effect, and `TCP_INFO` shows a closed " +
-		"socket. `SO_ZEROCOPY` and UDP-level options fail with `ENOPROTOOPT`."
+	gapSockopt = "Options that are not simulated are stored, but have no effect, and `TCP_INFO` has no statistics. " +
+		"`SO_ZEROCOPY` and UDP-level options fail with `ENOPROTOOPT`."
 
-	gapStat = "The access and change times equal the modification time, which does not advance in scratch " +
-		"directories."
+	gapStat = "The change time equals the modification time, which does not advance in scratch directories. So " +
+		"does the access time, unless the program has set it."
 
 	gapStatfs = "Describes the simulated disk, whichever file system is meant."
 
 	gapUsage = "The resource usage is always zero."
 
-	gapUtimes = "The disk only keeps the modification time, and always follows symbolic links."
+	gapUtimes = "The access time is only kept on the disk, and only until a restart."
 
 	noteMknod = "Fails with `EPERM`, and is reported. There are no named pipes."
 

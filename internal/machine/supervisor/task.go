@@ -58,6 +58,8 @@ type process struct {
 	vforkParent *thread
 	// work estimates the real CPU time that the process has cost, in syscalls. See [syscallsPerTick].
 	work int
+	// processCPUTime is the sum of [thread.threadCPUTime] over all threads that the process has had.
+	processCPUTime int64
 
 	// hasExited says that all threads are gone, and that status is valid.
 	hasExited bool
@@ -74,6 +76,11 @@ type thread struct {
 	tid    int
 	name   string // for reports
 	isDead bool
+
+	// threadCPUTime is the virtual time that has passed while the thread ran.
+	threadCPUTime int64
+	// nice is only stored, and does not affect scheduling.
+	nice int32
 
 	// regs is a copy of the registers. See [thread.loadRegs] and [thread.storeRegs].
 	regs unix.PtraceRegs
@@ -203,6 +210,14 @@ func findThread(threads []*thread, tid int) *thread {
 	return nil
 }
 
+// threadOrSelf returns the thread that a syscall argument names, or nil. The ID 0 stands for the caller.
+func (t *thread) threadOrSelf(tid int32) *thread {
+	if tid == 0 {
+		return t
+	}
+	return findThread(t.sup.tasks.threads, int(tid))
+}
+
 // isLeader reports whether the thread is the leader of its thread group.
 func (t *thread) isLeader() bool { return t.tid == t.pid }
 
@@ -244,6 +259,7 @@ func (t *thread) attachChild(event int) {
 
 	child := p.addThread(tid)
 	child.setName(t.name)
+	child.nice = t.nice
 	child.loadRegs()
 	if flags&unix.CLONE_CHILD_CLEARTID != 0 {
 		child.clearChildTID = t.arg(3)

@@ -38,14 +38,74 @@ func (c *clock) set(monotonic, wall int64) {
 // wall returns the nanoseconds since the Unix epoch.
 func (c *clock) wall() int64 { return c.now + c.wallOffset }
 
-// read returns the time for a clockid_t. All but the wall clocks, including the CPU-time clocks, show the monotonic
-// time. The code in clock_linux_amd64.s must agree.
-func (c *clock) read(id int32) int64 {
+// setClocks applies the test's clocks. If the wall clock has jumped, it moves the deadlines and timers that wait for a
+// time on that clock, unless they have already expired.
+func (s *supervisor) setClocks(monotonic, wall int64) {
+	jump := wall - monotonic - s.clock.wallOffset
+	s.clock.set(monotonic, wall)
+	if jump == 0 {
+		return
+	}
+
+	for _, t := range s.tasks.threads {
+		if t.call.followsWall && t.call.deadline != never && t.timeLeft() > 0 {
+			t.call.deadline = max(s.clock.now, t.call.deadline-jump)
+			t.unblock() // The handler blocks again with the new deadline.
+		}
+	}
+	for _, tm := range s.timers.armed {
+		if tm.followsWall && tm.expiry > s.clock.now {
+			tm.expiry -= jump
+		}
+	}
+}
+
+// isWallClock reports whether a clockid_t shows the date. The code in clock_linux_amd64.s must agree.
+func isWallClock(id int32) bool {
 	switch id {
-	case unix.CLOCK_REALTIME, unix.CLOCK_REALTIME_COARSE, unix.CLOCK_TAI:
+	case unix.CLOCK_REALTIME, unix.CLOCK_REALTIME_COARSE, unix.CLOCK_REALTIME_ALARM, unix.CLOCK_TAI:
+		return true
+	}
+	return false
+}
+
+// read returns the time for a clockid_t. All but the wall clocks show the monotonic time.
+func (c *clock) read(id int32) int64 {
+	if isWallClock(id) {
 		return c.wall()
 	}
 	return c.now
+}
+
+// chargeCPUTime counts the virtual time for which the current thread has run as its CPU time.
+func (t *thread) chargeCPUTime() {
+	elapsed := t.now() - t.sup.sched.chargedUntil
+	t.sup.sched.chargedUntil = t.now()
+	t.threadCPUTime += elapsed
+	t.processCPUTime += elapsed
+}
+
+// readClock is like [clock.read], but also knows the CPU-time clocks, and which clocks exist.
+func (t *thread) readClock(id int32) (now int64, exists bool) {
+	t.chargeCPUTime()
+	switch {
+	case id == unix.CLOCK_PROCESS_CPUTIME_ID:
+		return t.processCPUTime, true
+	case id == unix.CLOCK_THREAD_CPUTIME_ID:
+		return t.threadCPUTime, true
+	case id >= 0:
+		return t.sup.clock.read(id), id <= unix.CLOCK_BOOTTIME_ALARM || id == unix.CLOCK_TAI
+	}
+
+	// A negative ID names a process or thread, as in the kernel's CPUCLOCK_PID.
+	owner := t.threadOrSelf(^(id >> 3))
+	if owner == nil {
+		return 0, false
+	}
+	if id&CPUCLOCK_PERTHREAD_MASK != 0 {
+		return owner.threadCPUTime, owner.process == t.process
+	}
+	return owner.processCPUTime, true
 }
 
 // now returns the monotonic time.
@@ -72,13 +132,19 @@ func (t *thread) isInvalidTimeout(addr uint64) bool {
 
 // sysClockGettime handles clock_gettime(clockid, tp). Most reads of a clock do not get here: see vdso.go.
 func sysClockGettime(t *thread) result {
-	now := t.sup.clock.read(t.intArg(0))
+	now, exists := t.readClock(t.intArg(0))
+	if !exists {
+		return fromErrno(unix.EINVAL)
+	}
 	copyOut(t, t.arg(1), unix.NsecToTimespec(now))
 	return 0
 }
 
 // sysClockGetres handles clock_getres(clockid, res).
 func sysClockGetres(t *thread) result {
+	if _, exists := t.readClock(t.intArg(0)); !exists {
+		return fromErrno(unix.EINVAL)
+	}
 	copyOut(t, t.arg(1), unix.Timespec{Nsec: 1})
 	return 0
 }
@@ -140,6 +206,7 @@ func sysClockNanosleep(t *thread) result {
 
 	request := t.readTimeout(t.arg(2))
 	if t.arg(1)&unix.TIMER_ABSTIME != 0 {
+		t.call.followsWall = isWallClock(t.intArg(0))
 		duration := max(0, request-t.sup.clock.read(t.intArg(0)))
 		return t.sleep(duration, null)
 	}

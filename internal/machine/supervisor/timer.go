@@ -14,6 +14,8 @@ type timer struct {
 	expiry   int64 // the next expiration on the monotonic clock, while the timer is armed
 	interval int64 // 0 for a one-shot timer
 
+	followsWall bool // the expiration is a time on the wall clock; see [supervisor.setClocks]
+
 	// fire is called by the scheduler while all threads are stopped. expirations is more than 1 if the clock has
 	// advanced by several intervals at once.
 	fire func(expirations uint64)
@@ -23,6 +25,8 @@ type timer struct {
 type timerSetting struct {
 	value    int64 // the time until the next expiration, negative if that is in the past; 0 if the timer is disarmed
 	interval int64 // 0 for a one-shot timer
+
+	followsWall bool // the expiration is a time on the wall clock; see [supervisor.setClocks]
 }
 
 func (s timerSetting) itimerspec() unix.ItimerSpec {
@@ -55,6 +59,7 @@ func (q *timerQueue) set(tm *timer, setting timerSetting) (old timerSetting) {
 
 	tm.expiry = q.clock.now + setting.value
 	tm.interval = setting.interval
+	tm.followsWall = setting.followsWall
 	if setting.value != 0 {
 		q.armed = append(q.armed, tm)
 	}
@@ -106,6 +111,7 @@ func (t *thread) readTimerSetting(addr, flags uint64, clockID int32) (timerSetti
 	if setting.value != 0 && flags&unix.TIMER_ABSTIME != 0 {
 		// A time in the past becomes negative, so a periodic timer keeps its phase and counts the missed expirations.
 		setting.value -= t.sup.clock.read(clockID)
+		setting.followsWall = isWallClock(clockID)
 		if setting.value == 0 {
 			setting.value = 1 // 0 would disarm the timer.
 		}
@@ -121,7 +127,7 @@ func sysAlarm(t *thread) result {
 }
 
 // sysSetitimer handles setitimer(which, new, old). The timers other than ITIMER_REAL count CPU time, which does not
-// pass in the simulation.
+// pass during a computation.
 func sysSetitimer(t *thread) result {
 	var old timerSetting
 	if t.intArg(0) == unix.ITIMER_REAL {

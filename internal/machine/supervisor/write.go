@@ -82,21 +82,30 @@ func sysSendmmsg(t *thread) result {
 // doWrite handles all writes.
 func (t *thread) doWrite(req ioRequest) result {
 	switch {
-	case req.description == nil:
+	case t.isRefusedByKernel(req):
 		return passThrough
 	case req.commOf != nil:
-		name := t.gather(req, TASK_COMM_LEN-1)
+		name, errno := t.gather(req, TASK_COMM_LEN-1)
+		if errno != 0 {
+			return fromErrno(errno)
+		}
 		req.commOf.setName(string(name))
 		return passThrough // to /dev/null
 	case req.isOutput:
-		data := t.gather(req, maxCopySize)
+		data, errno := t.gather(req, maxCopySize)
+		if errno != 0 {
+			return fromErrno(errno)
+		}
 		devices.Report(protocol.Record{Kind: protocol.Print, Data: data})
 		return result(len(data))
 	case req.file != nil:
 		if r := t.blockIfSynchronous(req); r == blocked {
 			return blocked
 		}
-		data := t.gather(req, maxCopySize)
+		data, errno := t.gather(req, maxCopySize)
+		if errno != 0 {
+			return fromErrno(errno)
+		}
 		return req.writeToDisk(data)
 	case req.socket != nil:
 		return t.writeInChunks(req)
@@ -176,11 +185,17 @@ func (t *thread) writeInChunks(req ioRequest) result {
 // writeChunk writes as much of the remaining data as fits without blocking.
 func (t *thread) writeChunk(req ioRequest) result {
 	if req.socket == nil {
-		data := t.gather(req, maxChunkSize)
+		data, errno := t.gather(req, maxChunkSize)
+		if errno != 0 {
+			return fromErrno(errno)
+		}
 		return req.writeToHost(data)
 	}
 
-	data := t.gather(req, int(req.socket.MaxWriteSize()))
+	data, errno := t.gather(req, int(req.socket.MaxWriteSize()))
+	if errno != 0 {
+		return fromErrno(errno)
+	}
 	peer := t.readBytes(req.peer.base, req.peer.len)
 	return resultOf(req.socket.Write(data, peer))
 }

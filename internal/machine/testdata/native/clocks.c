@@ -42,4 +42,16 @@ int main() {
 	SHOW(usleep(3000) + events_of(quick, POLLIN, -1));
 	SHOW(read(quick, &expirations, 8) + (expirations >= 3));
 	SHOW(timerfd_settime(quick, 0, &(struct itimerspec){}, 0) + events_of(quick, POLLIN, 2));
+
+	// CPU time passes while a thread spins, but not while it sleeps.
+	clockid_t cpu[4] = {CLOCK_PROCESS_CPUTIME_ID, CLOCK_THREAD_CPUTIME_ID};
+	SHOW(clock_getcpuclockid(getpid(), &cpu[2]) + pthread_getcpuclockid(pthread_self(), &cpu[3]));
+	for (int i = 0; i < 4; i++) {
+		began = nanoseconds(cpu[i]);
+		SHOW(usleep(100000) + (nanoseconds(cpu[i]) - began < 90e6));
+		while (nanoseconds(cpu[i]) - began < 1e5) {}
+	}
+	SHOW(clock_gettime(99, &at));
+	SHOW(clock_getres(99, &at));
+	SHOW(setpriority(PRIO_PROCESS, 0, 99) + status_of(CHILD(_exit(getpriority(PRIO_PROCESS, 0)))));
 }

@@ -33,6 +33,11 @@ static void pretend(const char *how) {
 	if (!strcmp(how, "read-only")) msync(mmap(0, 3, PROT_READ, MAP_SHARED, open("log", O_RDONLY), 0), 3, MS_SYNC);
 	if (!strcmp(how, "bad-flags"))
 		msync(mmap(0, 3, PROT_READ, MAP_SHARED, open("log", O_RDWR), 0), 3, MS_SYNC | MS_ASYNC);
+	if (!strcmp(how, "unmapped")) {
+		char *memory = mmap(0, 8192, PROT_READ, MAP_SHARED, open("log", O_RDWR), 0);
+		munmap(memory, 4096);
+		msync(memory, 4096, MS_SYNC);
+	}
 }
 
 static void name(const char *name) { pthread_setname_np(pthread_self(), name); }
@@ -105,6 +110,27 @@ static void report(char *first, char *second) {
 	exit(101);
 }
 
+// await_wall waits for three seconds on the wall clock, and prints the seconds that have really passed.
+static void await_wall(const char *how) {
+	long began = nanoseconds(CLOCK_MONOTONIC);
+	struct itimerspec at = {};
+	clock_gettime(CLOCK_REALTIME, &at.it_value);
+	at.it_value.tv_sec += 3;
+	if (!strcmp(how, "relative")) clock_nanosleep(CLOCK_REALTIME, 0, &(struct timespec){3}, 0);
+	if (!strcmp(how, "sleep")) clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, &at.it_value, 0);
+	if (!strcmp(how, "cond")) {
+		pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+		pthread_mutex_lock(&mutex);
+		pthread_cond_timedwait(&(pthread_cond_t)PTHREAD_COND_INITIALIZER, &mutex, &at.it_value);
+	}
+	if (!strcmp(how, "timerfd")) {
+		int fd = timerfd_create(CLOCK_REALTIME, 0);
+		timerfd_settime(fd, TFD_TIMER_ABSTIME, &at, 0);
+		read(fd, text, 8);
+	}
+	printf("%.0f\n", (nanoseconds(CLOCK_MONOTONIC) - began) / 1e9);
+}
+
 #define ON(word) if (!strcmp(args[1], word))
 
 int main(int count, char **given) {
@@ -114,6 +140,7 @@ int main(int count, char **given) {
 	ON("read") read(open("log", O_RDONLY), text, 3), puts(text);
 	ON("spin") spin(args[2]), SHOW(nanoseconds(CLOCK_MONOTONIC));
 	ON("compute") compute(), SHOW(nanoseconds(CLOCK_MONOTONIC));
+	ON("wall") await_wall(args[2]);
 	ON("times") show_times();
 	ON("report") report(args[2], args[3]);
 	ON("reuse") reuse();

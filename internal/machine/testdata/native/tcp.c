@@ -7,6 +7,12 @@ static int option(int fd, int level, int name) {
 	return getsockopt(fd, level, name, &value, &(socklen_t){sizeof value}) < 0 ? -1 : value;
 }
 
+static int state_of(int fd) {
+	struct tcp_info info;
+	socklen_t size = sizeof info;
+	return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) < 0 || size != sizeof info ? -1 : info.tcpi_state;
+}
+
 int main() {
 	struct sockaddr_in address, peer, own;
 	static int listener;
@@ -24,6 +30,7 @@ int main() {
 	SHOW(connect(fd, &address, sizeof address));
 	int accepted = accept4(listener, &peer, &(socklen_t){sizeof peer}, SOCK_NONBLOCK);
 	SHOW(getsockname(fd, &own, &(socklen_t){sizeof own}) + memcmp(&own, &peer, sizeof own));
+	SHOW(state_of(listener));
 	SHOW(read(accepted, text, 1));
 	SHOW(read(fd, text, 0));
 	SHOW(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, 4) + option(fd, IPPROTO_TCP, TCP_NODELAY));
@@ -50,4 +57,13 @@ int main() {
 	SHOW(events_of(ends[1], POLLIN, -1) + close(ends[1])); // with unread data
 	SHOW(read(ends[0], text, 1));
 	SHOW(send(ends[0], "a", 1, MSG_NOSIGNAL));
+	SHOW(state_of(ends[0]));
+	SHOW(shutdown(ends[0], SHUT_WR));
+
+	SHOW(shutdown(socket(AF_INET, SOCK_STREAM, 0), SHUT_RDWR));
+	SHOW(shutdown(socket(AF_INET, SOCK_DGRAM, 0), SHUT_RDWR));
+	connect_pair(ends);
+	SHOW(state_of(ends[0]));
+	SHOW(shutdown(ends[0], 7));
+	SHOW(shutdown(ends[0], SHUT_WR) + read(ends[1], text, 1) + state_of(ends[1]));
 }

@@ -79,6 +79,9 @@ func (f *File) Write(fd uintptr, data []byte, at int64) (uintptr, syscall.Errno)
 	if f.Flags&syscall.O_APPEND != 0 {
 		offset = uintptr(stat(fd).Size)
 	}
+	if f.IsMisaligned(int64(offset), len(data)) {
+		return 0, syscall.EINVAL
+	}
 
 	if countTowardFault() {
 		f.reportFault()
@@ -110,6 +113,13 @@ func (f *File) Write(fd uintptr, data []byte, at int64) (uintptr, syscall.Errno)
 		f.syncPages(offset, n, SyncStart(writes), onlyData)
 	}
 	return n, 0
+}
+
+// IsMisaligned reports whether O_DIRECT forbids a transfer. The address of the buffer is not checked, because the rule
+// for it depends on the device.
+func (f *File) IsMisaligned(offset int64, length int) bool {
+	const logicalBlockSize = 512
+	return f.Flags&syscall.O_DIRECT != 0 && (offset%logicalBlockSize != 0 || length%logicalBlockSize != 0)
 }
 
 // fitOnFullDisk returns the prefix of data that a full disk accepts: only the file's last page has room left.

@@ -102,6 +102,7 @@ func (r Range) RecordProtect(access uintptr) {
 
 // RecordRemap records that mremap has given the range a new address and length.
 func (r Range) RecordRemap(address, length uintptr) {
+	r.isolate()
 	r.each(func(m *mapping) {
 		m.offset += r.Address - m.Address
 		m.Address = address
@@ -119,9 +120,31 @@ func (r Range) RecordFork(space int) {
 	})
 }
 
-// RecordUnmap forgets the mappings that lie entirely in the range, after passing their changes to the simulated disk. A
-// mapping that is only partly unmapped stays in the list.
+// isolate splits the mappings that cross an end of the range, so that each lies either inside or outside of it.
+func (r Range) isolate() {
+	for _, at := range [...]uintptr{r.Address, r.Address + wholePages(r.Length)} {
+		r.each(func(m *mapping) {
+			if m.Address < at && at < m.Address+m.Length {
+				m.split(at - m.Address)
+			}
+		})
+	}
+}
+
+// split shortens the mapping to a length, and adds a mapping for the rest.
+func (m *mapping) split(length uintptr) {
+	rest := *m
+	rest.Address += length
+	rest.offset += length
+	rest.Length -= length
+	rest.refs++
+	mappings = append(mappings, &rest)
+	m.Length = length
+}
+
+// RecordUnmap forgets what is mapped in the range, after passing its changes to the simulated disk.
 func (r Range) RecordUnmap() {
+	r.isolate()
 	left := mappings[:0]
 	for _, m := range mappings {
 		if _, common := m.overlap(r); common == m.Length {

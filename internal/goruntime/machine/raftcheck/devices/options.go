@@ -5,6 +5,7 @@ package devices
 import (
 	"syscall"
 	"time"
+	"unsafe"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
@@ -102,6 +103,13 @@ func (s *Socket) Option(level, name uintptr) []byte {
 		value = int(s.option(o))
 	}
 	return appendLittleEndian(nil, value, 4)
+}
+
+// TCPInfo fills a struct tcp_info of any size. It has the state and the segment size, but no statistics.
+func (s *Socket) TCPInfo(buffer []byte) {
+	info := syscall.TCPInfo{State: s.State(), Snd_mss: protocol.SegmentSize, Rcv_mss: protocol.SegmentSize}
+	clear(buffer)
+	copy(buffer, (*[syscall.SizeofTCPInfo]byte)(unsafe.Pointer(&info))[:])
 }
 
 // reportOptions sends the options of a connection to the test. The test runs keep-alive and the timeouts, because they

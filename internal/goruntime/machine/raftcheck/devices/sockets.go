@@ -32,6 +32,7 @@ type Socket struct {
 	isReset     bool // the connection was refused or reset, or has timed out
 	isWriteShut bool // no more data can be written, as with SEND_SHUTDOWN
 	isReadShut  bool // end of file follows the unread data, as with RCV_SHUTDOWN
+	hasPeerFIN  bool // the peer has shut down its direction; implies isReadShut
 
 	unread      []byte     // the receive buffer of a connection
 	written     int64      // the number of bytes written so far
@@ -120,6 +121,25 @@ func (s *Socket) Events() (events uint32) {
 	return events
 }
 
+// State returns the TCP state, as if each FIN were acknowledged at once. Linux also uses two of the states for UDP.
+func (s *Socket) State() uint8 {
+	switch {
+	case s.isListening:
+		return TCP_LISTEN
+	case s.isReset || s.isWriteShut && s.hasPeerFIN:
+		return TCP_CLOSE
+	case s.isWriteShut:
+		return TCP_FIN_WAIT2
+	case s.hasPeerFIN:
+		return TCP_CLOSE_WAIT
+	case s.isConnected:
+		return TCP_ESTABLISHED
+	case s.isDialed:
+		return TCP_SYN_SENT
+	}
+	return TCP_CLOSE
+}
+
 // Unread returns the result of FIONREAD.
 func (s *Socket) Unread() int {
 	if len(s.datagrams) > 0 {
@@ -190,8 +210,15 @@ func (s *Socket) Write(data, to []byte) (uintptr, syscall.Errno) {
 	return s.sendDatagram(data, s.remote)
 }
 
-// Shutdown ends one direction of a connection, or both.
-func (s *Socket) Shutdown(how uintptr) {
+// Shutdown ends one direction of a connection, or both. As on Linux, it wakes readers even if it returns ENOTCONN.
+func (s *Socket) Shutdown(how uintptr) (err syscall.Errno) {
+	if how > syscall.SHUT_RDWR {
+		return syscall.EINVAL
+	}
+	if s.family == syscall.AF_INET && s.State() == TCP_CLOSE {
+		err = syscall.ENOTCONN
+	}
+
 	if how != syscall.SHUT_WR {
 		s.isReadShut = true
 	}
@@ -200,6 +227,7 @@ func (s *Socket) Shutdown(how uintptr) {
 		Report(protocol.SocketRecord(protocol.Finish, s.number, nil))
 	}
 	s.Wake()
+	return err
 }
 
 // Close is called when the last descriptor of the socket is closed.
@@ -262,6 +290,7 @@ func (s *Socket) apply(r protocol.Record) {
 	case protocol.Data:
 		s.unread = append(s.unread, r.Data...)
 	case protocol.Finish:
+		s.hasPeerFIN = true
 		s.isReadShut = true
 	case protocol.Reset:
 		s.reset(syscall.Errno(r.Reset().Errno))

@@ -20,6 +20,7 @@ func stat(fd uintptr) syscall.Stat_t {
 type inode struct {
 	number   uint64
 	modified int64 // or 0 if this process has not changed the file; the test then has set the real time
+	accessed int64 // or 0 if this process has not set it; stat then shows the modification time
 }
 
 var (
@@ -54,12 +55,18 @@ func Touch(real uint64) { SetTime(real, process.Wall()) }
 // SetTime sets the modification time of a file, in nanoseconds since the Unix epoch.
 func SetTime(real uint64, modified int64) { inodeOf(real).modified = modified }
 
-// SetTimes is like [SetTime] for the argument of utimensat, which may be nil.
+// SetTimes sets the access and modification times from the argument of utimensat, which may be nil.
 func SetTimes(real uint64, times *[2]syscall.Timespec) {
 	if times == nil || times[1].Nsec == _UTIME_NOW {
 		Touch(real)
 	} else if times[1].Nsec != _UTIME_OMIT {
 		SetTime(real, times[1].Nano())
+	}
+
+	if times == nil || times[0].Nsec == _UTIME_NOW {
+		inodeOf(real).accessed = process.Wall()
+	} else if times[0].Nsec != _UTIME_OMIT {
+		inodeOf(real).accessed = times[0].Nano()
 	}
 }
 
@@ -77,6 +84,9 @@ func NormalizeStat(st *syscall.Stat_t) bool {
 	st.Dev = 1
 	st.Ino = in.number
 	st.Atim = st.Mtim
+	if in.accessed != 0 {
+		st.Atim = syscall.NsecToTimespec(in.accessed)
+	}
 	st.Ctim = st.Mtim
 	st.Blksize = pageSize
 	st.Blocks = (st.Size + pageSize - 1) / pageSize * (pageSize / statBlockSize)

@@ -143,7 +143,7 @@ func (s *socket) handle(c *call) (uintptr, syscall.Errno) {
 		return s.Write(s.gather(unsafe.Slice(m.Iov, m.Iovlen)), unsafe.Slice(m.Name, m.Namelen))
 	case syscall.SYS_SHUTDOWN:
 		how := c.arg(1)
-		s.Shutdown(how)
+		return 0, s.Shutdown(how)
 	case syscall.SYS_CLOSE:
 		s.release(c.fd())
 	default:
@@ -233,9 +233,10 @@ func (s *socket) getOption(c *call) syscall.Errno {
 	switch value := s.Option(level, name); {
 	case value != nil:
 		copyOut(value, c.Pointers[3], c.Pointers[4])
-	case level == syscall.SOL_SOCKET && (name == syscall.SO_RCVTIMEO || name == syscall.SO_SNDTIMEO),
-		level == syscall.SOL_TCP && name == syscall.TCP_INFO: // gRPC reads these for its statistics.
-		clear(unsafe.Slice((*byte)(c.Pointers[3]), *(*uint32)(c.Pointers[4])))
+	case level == syscall.SOL_SOCKET && (name == syscall.SO_RCVTIMEO || name == syscall.SO_SNDTIMEO):
+		clear(unsafe.Slice((*byte)(c.Pointers[3]), *(*uint32)(c.Pointers[4]))) // gRPC reads these for its statistics.
+	case level == syscall.SOL_TCP && name == syscall.TCP_INFO:
+		s.TCPInfo(unsafe.Slice((*byte)(c.Pointers[3]), *(*uint32)(c.Pointers[4])))
 	default:
 		reportUnsupported("asked for " + c.describeOption())
 		return syscall.ENOPROTOOPT
