@@ -39,7 +39,8 @@ type ModelPanic struct {
 // An operation with a nil Output has an unknown outcome: it may take effect at any time after its call, or never, and
 // its Return is ignored. The model's Step must accept a nil output. A completed operation without a result therefore
 // needs a placeholder such as struct{}{}. CheckModel can decide histories with many more unknown outcomes than
-// Porcupine alone, because it skips orders of them that cannot make a difference.
+// Porcupine alone, because it first assumes that they take effect soon or never, and skips orders of them that cannot
+// make a difference.
 //
 // If the model has a Partition function, the result is that of the first illegal partition, or else of the first
 // undecided one.
@@ -129,10 +130,38 @@ func historyUntil(history []porcupine.Operation, until int64) (prefix []porcupin
 	return prefix
 }
 
-// searchModel runs Porcupine once. The result has no Prefix.
+// searchModel decides a history, first with growing windows and then without. The result has no Prefix.
 func searchModel(m porcupine.Model, history []porcupine.Operation) ModelResult {
+	done := len(completed(history))
+	hasUnknown := done < len(history)
+	for size := firstWindow; hasUnknown && size < done; size *= windowGrowth {
+		result := searchOnce(m, history, window(size))
+		if result.Verdict == Ok || result.Panic != nil {
+			return result
+		}
+		if result.Verdict == Undecided { // A larger window is even harder.
+			break
+		}
+	}
+	return searchOnce(m, history, pruner{classOf: classifyEqualInputs()})
+}
+
+// A wrapper restricts where Porcupine may place the operations with an unknown outcome.
+type wrapper interface {
+	wrap(porcupine.Model, []porcupine.Operation) (porcupine.Model, []porcupine.Operation)
+}
+
+// searchOnce runs Porcupine once.
+func searchOnce(m porcupine.Model, history []porcupine.Operation, w wrapper) ModelResult {
 	guard := &modelGuard{model: m, done: make(chan bool, 1)}
-	wrapped, history := pruner{classOf: classifyEqualInputs()}.wrap(guard.guardedModel(), history)
+	wrapped, history := w.wrap(guard.guardedModel(), history)
+	step := wrapped.Step
+	wrapped.Step = func(state, input, output any) (bool, any) { // A wrapper accepts some steps without the model.
+		if guard.hasEnded() {
+			return false, state
+		}
+		return step(state, input, output)
+	}
 	go func() { guard.done <- porcupine.CheckOperations(wrapped, history) }()
 	isLinearizable := <-guard.done
 
@@ -172,6 +201,8 @@ type modelGuard struct {
 	done chan bool
 }
 
+func (g *modelGuard) hasEnded() bool { return g.calls > MaxModelSteps || g.panicked != nil }
+
 func (g *modelGuard) guardedModel() porcupine.Model {
 	guarded := porcupine.Model{Init: g.init, Step: g.step, Equal: g.equal}
 	if g.model.Hash != nil {
@@ -206,10 +237,6 @@ func (g *modelGuard) init() (state any) {
 }
 
 func (g *modelGuard) step(state, input, output any) (ok bool, next any) {
-	if g.calls > MaxModelSteps || g.panicked != nil {
-		return false, state
-	}
-
 	g.call(func() {
 		if g.model.Step != nil {
 			ok, next = g.model.Step(state, input, output)
