@@ -19,8 +19,10 @@ func (p *Pool) Start(n int, keys *Keys) {
 func (p *Pool) KeepBusy(cl *Client, keys *Keys) {
 	p.Go(func() {
 		cl.lastFailed = true // Until its first answer, the client is as careful as after an error.
+		var b burst
 		for !p.IsStopped() {
 			cl.doRandomOperation(keys)
+			cl.restAfterBurst(&b)
 		}
 	})
 }

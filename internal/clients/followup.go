@@ -110,7 +110,11 @@ func (cl *Client) maybeRotatePrivateKeys(sharedKey string) {
 
 	// The interval grows with each deleted key, so that a long run does not have too many keys.
 	if len(keys.live) >= livePrivateKeys {
-		maxInterval := s.Scaled(4*cl.pool.behavior.LongestPause) * time.Duration(1+len(keys.deleted))
+		pause := cl.pool.behavior.LongestPause
+		if cl.pool.behavior.Burst > 0 {
+			pause = cl.pool.behavior.LongestRest
+		}
+		maxInterval := s.Scaled(4*pause) * time.Duration(1+len(keys.deleted))
 		keys.nextCreateAt = s.Now() + time.Duration(cl.Rand.Int64N(int64(maxInterval)))
 	}
 }

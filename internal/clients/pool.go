@@ -26,6 +26,10 @@ type Behavior struct {
 	TestsState bool
 	// Deletes is the percentage of a busy client's writes that become deletes. Follow-up deletes come on top of that.
 	Deletes int
+	// Burst, if not 0, is how many answers a busy client collects after each [Pool.BeginBurst] and each error. It then
+	// rests for up to LongestRest before each operation.
+	Burst       int
+	LongestRest time.Duration
 }
 
 // DefaultBehavior is for a system that runs in raftcheck's process. The checker needs the brackets to find the
@@ -48,6 +52,7 @@ type Pool struct {
 	count   atomic.Int64   // the number of clients, and so the next ID
 	stopped atomic.Bool    // see IsStopped
 	paused  atomic.Bool    // see SetPaused
+	bursts  atomic.Int64   // the number of calls of BeginBurst
 	running sync.WaitGroup // the goroutines that Go has started
 
 	// The scenario uses these fields at virtual instants of its own.

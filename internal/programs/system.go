@@ -79,10 +79,8 @@ func (r runner) run(t *testing.T) (result *rules.Result, calls []machine.Call) {
 	// Only one goroutine or process runs at a time, so further CPUs would be woken in vain.
 	previousProcs := runtime.GOMAXPROCS(1)
 	defer runtime.GOMAXPROCS(previousProcs)
-	if r.setup.RunsUnderSupervisor() {
-		unpin := machine.Pin()
-		defer unpin()
-	}
+	unpin := machine.Pin()
+	defer unpin()
 
 	// InitialSize comes from the scenario's own configuration, r.config, because simConfig sets Members to 1 for a
 	// program whose servers join one by one.

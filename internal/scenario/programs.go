@@ -37,7 +37,8 @@ type ProgramServers interface {
 // ProgramWorkload controls the clients of a program.
 type ProgramWorkload interface {
 	NewClient() *clients.Client
-	SetWorkload(pausePercent, deletes int)
+	SetWorkload(pausePercent, deletes, burst int)
+	BurstAround(at time.Duration)
 	UseLargeValues(maxBytes int)
 	StartBusyClients(n int)
 	StartWatchers(n int)
@@ -45,7 +46,7 @@ type ProgramWorkload interface {
 
 	Write(n int)
 	Read()
-	Load(keys int, within time.Duration)
+	Load(keys, valueBytes int, within time.Duration)
 	Administer(server int, operation string)
 	AimAtAdmin()
 }

@@ -44,7 +44,7 @@ func (g *generator) catchUp() Schedule {
 			at += g.randomDuration(time.Second, 2*time.Second)
 		}
 		at = g.reconnectVictim(at)
-		if g.ValueBytes > 0 || g.Seed%5 == 0 {
+		if g.Seed%5 == 0 {
 			survivable := []transferFault{{Reset, Victim}, {Kill, Leader}} // The victim must stay up for the next hit.
 			g.interruptTransfer(at, round, survivable[g.rand.IntN(len(survivable))])
 		}
@@ -69,6 +69,16 @@ func (g *generator) catchUp() Schedule {
 func (g *generator) writeMissedKeys(at Moment) {
 	const minKeys, maxKeys = 120, 179
 	g.add(at, Action{Do: Load, Count: g.intIn(minKeys, maxKeys), For: g.scaled(20 * time.Second)})
+}
+
+// writeLargeKeys enlarges the snapshot, if the seed has large values. Only the last rounds do this, because a large
+// state makes every later snapshot expensive.
+func (g *generator) writeLargeKeys(at Moment) {
+	const keys = 8
+	if g.ValueBytes > 0 {
+		kilobytes := min(1+g.ValueBytes>>10, maxKilobytes/keys)
+		g.add(at, Action{Do: Load, Count: keys, Kilobytes: kilobytes, For: g.scaled(20 * time.Second)})
+	}
 }
 
 // healWithoutRestart isolates the leader for a long time, then heals without a restart. A restart would hide that a
@@ -137,9 +147,12 @@ var transferFaults = [defaultSeeds][]transferFault{
 func (g *generator) transferRound(at Moment, f transferFault) Moment {
 	g.add(at, Action{Do: Block, Replica: new(Target(g.replica())), Messages: sim.BlockAll, Earlier: sim.Lose})
 	g.writeMissedKeys(at)
+	g.writeLargeKeys(at)
 	g.add(at, Action{Do: Rest}) // A later snapshot would start the transfer over.
 	at = g.reconnectVictim(at + g.randomDuration(time.Second, 2*time.Second))
-	g.interruptTransfer(at, g.intIn(2, 8), f)
+
+	const valueBytesPerKB = 32 << 10 // Larger values make a larger snapshot, so the fault waits for more kilobytes.
+	g.interruptTransfer(at, g.intIn(2, 8)*(1+g.ValueBytes/valueBytesPerKB), f)
 	g.add(at, Action{Do: Probe})
 	return at + g.randomDuration(100*time.Millisecond, 500*time.Millisecond)
 }
@@ -147,9 +160,7 @@ func (g *generator) transferRound(at Moment, f transferFault) Moment {
 // interruptTransfer injects a fault when the victim has received some kilobytes. Only a transfer that has parts, or
 // exceeds the buffers, ends early after its sender is killed.
 func (g *generator) interruptTransfer(at Moment, kilobytes int, f transferFault) {
-	// Larger values make a larger snapshot, so the fault waits for more kilobytes.
-	const valueBytesPerKB = 32 << 10
-	g.awaitVictim(at, AwaitData, kilobytes*(1+g.ValueBytes/valueBytesPerKB))
+	g.awaitVictim(at, AwaitData, kilobytes)
 
 	action := Action{Do: f.kind, Replica: &f.end}
 	if f.kind == Pause {

@@ -22,6 +22,9 @@ func (s Schedule) withWorkload(p programiface.Program, scenario string) Schedule
 	s.Pauses = []int{50, 0, 0, 400}[r.IntN(4)]
 	s.Deletes = []int{0, 40}[r.IntN(2)]
 	s.Watchers = []int{0, 1, 1, 2}[r.IntN(4)] * s.Replicas
+	if !s.isDense(scenario) {
+		s.Burst = burstLength
+	}
 	if scenario == maintenance { // Only a watch shows the positions.
 		s.Watchers = max(1, s.Watchers)
 	}
@@ -40,6 +43,20 @@ func (s Schedule) withWorkload(p programiface.Program, scenario string) Schedule
 
 	slices.SortStableFunc(g.Actions, func(a, b Action) int { return cmp.Compare(a.At, b.At) })
 	return g.Schedule
+}
+
+// burstLength is the [Schedule.Burst] of the seeds that are not dense.
+const burstLength = 2
+
+// isDense reports whether the clients work at full speed throughout, for the bugs that need many writes or a race
+// between requests. One seed in four is dense, unless it has large values. So are all runs that are cheap anyway.
+func (s Schedule) isDense(scenario string) bool {
+	const denseOneIn = 4
+	if scenario == families[0].name { // There are no faults to begin a burst.
+		return true
+	}
+	hasTurn := (s.Seed+streamOf(scenario))%denseOneIn == 0
+	return s.ValueBytes == 0 && (hasTurn || s.Replicas == 1)
 }
 
 // sometimesStalled returns the faults of a family. If they end processes, a third of the seeds delay lock acquisitions

@@ -146,9 +146,12 @@ var actionSpecs = map[Kind]actionSpec{
 	Speed: {replica: true, count: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.SetClock(server, 0, a.Count)
 	})},
-	Load: {count: true, duration: true, waits: true, do: onProgram(func(c scenario.Programs, a Action, _ int) {
-		c.Load(a.Count, time.Duration(a.For))
-	})},
+	Load: {
+		count: true, size: true, duration: true, waits: true,
+		do: onProgram(func(c scenario.Programs, a Action, _ int) {
+			c.Load(a.Count, a.Kilobytes<<10, time.Duration(a.For))
+		}),
+	},
 	Rest:         {do: onProgram(func(c scenario.Programs, _ Action, _ int) { c.PauseClients() })},
 	AwaitStartup: {postpones: true, do: onProgram(func(c scenario.Programs, _ Action, _ int) { c.AwaitStartup() })},
 	AwaitSyncs: {replica: true, count: true, duration: true, waits: true, do: onProgram(

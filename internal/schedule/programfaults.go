@@ -74,6 +74,26 @@ func (g *generator) kill(at Moment) Moment {
 	return at
 }
 
+// killDuringStall stops a few goroutines in the middle of their work, and kills all servers before most of them resume.
+// Meanwhile a background goroutine may save a half-finished update, as in etcd's issue 13766.
+func (g *generator) killDuringStall(at Moment) Moment {
+	const writes = 8
+	g.add(at, Action{Do: Write, Count: g.Replicas}) // There must be something to save.
+	at += g.unscaledDuration(5*time.Millisecond, 20*time.Millisecond)
+	g.add(at, Action{Do: Stall, Count: 16 << g.rand.IntN(3), For: g.unscaledDuration(time.Second, 2*time.Second)})
+	for range writes {
+		g.add(at, Action{Do: Write, Count: g.Replicas})
+		at += g.unscaledDuration(5*time.Millisecond, 20*time.Millisecond)
+	}
+
+	at += g.unscaledDuration(100*time.Millisecond, 250*time.Millisecond)
+	for server := range Target(g.Replicas) {
+		g.addOn(at, Kill, server)
+	}
+	g.add(at, Action{Do: Stall, Count: 1})
+	return g.restartAll(at)
+}
+
 // shutdown sends SIGTERM to some servers, which tests their graceful shutdown.
 func (g *generator) shutdown(at Moment) Moment { return g.stopAndRestart(at, Shutdown) }
 

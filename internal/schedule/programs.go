@@ -67,7 +67,7 @@ var families = []family{
 	},
 	{
 		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.", endsProcesses: true,
-		faults: []fault{(*generator).kill, (*generator).kill, (*generator).shutdown},
+		faults: []fault{(*generator).kill, (*generator).kill, (*generator).shutdown, (*generator).killDuringStall},
 	},
 	{
 		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,
@@ -201,19 +201,32 @@ func newProgramGenerator(p programiface.Program, seed uint64, name string, needs
 	g.Clients = max(4, 2*g.Replicas)
 	g.Length = g.scaled(20 * time.Second)
 	if p.Generate == nil { // A custom model generates its own data.
-		g.chooseDataSize(p)
+		g.chooseDataSize(p, firstLargeSeed(name))
 	}
 	return g
 }
 
+// firstLargeSeed returns the first seed of a scenario that has large values. Their cost grows with the cluster, so with
+// the default sizes, it is a default seed that does not have five servers.
+func firstLargeSeed(scenario string) uint64 {
+	switch scenario {
+	case "Restarts", "Disks", maintenance, "Upgrade":
+		return 2
+	case "PowerLosses", "Swarm":
+		return 4
+	default:
+		return 3
+	}
+}
+
 // chooseDataSize gives a few seeds large values or many keys, both of which are slow to simulate. No other choice
 // uses these divisors, so large data is combined with every other choice.
-func (g *generator) chooseDataSize(p programiface.Program) {
-	switch {
-	case g.Seed%7 == 3:
+func (g *generator) chooseDataSize(p programiface.Program, firstLargeSeed uint64) {
+	if g.Seed%7 == firstLargeSeed {
 		g.ValueBytes = cmp.Or(p.MaxValueSize, clients.MaxValueSize)
 		g.Machines.Link = link100Megabit
-	case g.Seed%11 == 4:
+	}
+	if g.Seed%11 == 4 {
 		g.add(0, Action{Do: Load, Count: g.intIn(minPreloadKeys, maxPreloadKeys), For: g.scaled(20 * time.Second)})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -59,6 +60,9 @@ func (s Schedule) startClients(c runningSystem) {
 func (s Schedule) performActions(c runningSystem) {
 	var waited Moment // how far the schedule's clock lags behind the simulation's
 	for _, a := range s.Actions {
+		if s.Burst > 0 {
+			c.runner.(scenario.Programs).BurstAround(time.Duration(waited + a.At))
+		}
 		sleepUntil(c.Sim, waited+a.At)
 		began := c.Now()
 		a.perform(c)

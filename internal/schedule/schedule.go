@@ -35,6 +35,9 @@ type Schedule struct {
 	Pauses int `json:"pauses,omitempty"`
 	// Deletes is the percentage of their writes that are replaced by deletes.
 	Deletes int `json:"deletes,omitempty"`
+	// Burst is how many operations each of them completes around an action or after an error, before it slows down to
+	// one or two per election timeout. 0 means that they never slow down.
+	Burst int `json:"burst,omitempty"`
 	// Watchers is the number of clients that watch all the time.
 	Watchers int `json:"watchers,omitempty"`
 	// Upgrades means that the servers of a program start with the version Program.UpgradeFrom.
@@ -151,6 +154,8 @@ func (s Schedule) Validate() error {
 	case min(s.Pauses, s.Deletes, s.Watchers) < 0:
 		return fmt.Errorf("pauses, deletes and watchers are %d, %d and %d, want at least 0",
 			s.Pauses, s.Deletes, s.Watchers)
+	case s.Burst < 0:
+		return fmt.Errorf("burst is %d, want at least 0", s.Burst)
 	case s.ValueBytes < 0:
 		return fmt.Errorf("value_bytes is %d, want at least 0", s.ValueBytes)
 	case min(s.Machines.Link, s.Machines.Disk) < 0:

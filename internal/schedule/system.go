@@ -66,7 +66,7 @@ func (s Schedule) setRun(sc *scenario.Scenario) {
 			if s.ValueBytes > 0 {
 				c.UseLargeValues(s.ValueBytes)
 			}
-			c.SetWorkload(cmp.Or(s.Pauses, 100), s.Deletes)
+			c.SetWorkload(cmp.Or(s.Pauses, 100), s.Deletes, s.Burst)
 			c.StartBusyClients(s.Clients)
 			c.StartWatchers(s.Watchers)
 			formed := Moment(simulator.Now())
@@ -91,6 +91,7 @@ func (s Schedule) validateSystem() error {
 		{`"clients"`, s.Clients != 0, s.System == Program},
 		{`"pauses"`, s.Pauses != 0, s.System == Program},
 		{`"deletes"`, s.Deletes != 0, s.System == Program},
+		{`"burst"`, s.Burst != 0, s.System == Program},
 		{`"watchers"`, s.Watchers != 0, s.System == Program},
 		{`"value_bytes"`, s.ValueBytes != 0, s.System == Program},
 		{`"disk"`, s.Machines.Disk != 0, s.System != Program},

@@ -54,7 +54,7 @@ func connectToLog(ctx context.Context, n programiface.Node) (programiface.Connec
 // watched is a scenario in which clients write and watch, and the administrator acts if there is one.
 func watched(operations ...string) func(c *programs.Programs) {
 	return func(c *programs.Programs) {
-		c.SetWorkload(100, 20)
+		c.SetWorkload(100, 20, 0)
 		c.StartBusyClients(4)
 		c.StartWatchers(4)
 		for range 20 {
@@ -99,7 +99,7 @@ func TestWatches(t *testing.T) {
 		})
 	}
 	t.Run("the last watch finds a lost write", func(t *testing.T) {
-		r := storeRun{bug: "loses", steps: func(c *programs.Programs) { c.Load(50, time.Second) }}.on(t, built)
+		r := storeRun{bug: "loses", steps: func(c *programs.Programs) { c.Load(50, 0, time.Second) }}.on(t, built)
 		requireFailure(t, r, rules.LoggedWrites, "the log lacks it")
 	})
 	t.Run("a known issue hides no other rule", func(t *testing.T) {

@@ -105,7 +105,13 @@ func (v *Validator) checkMinorities(client *workload.Client) {
 		}
 		return
 	}
-	v.awaitPromotion()
+
+	// The probe sends its own requests to both sides of each partition.
+	v.workload.PauseClients()
+	defer v.workload.ResumeClients()
+	if remaining := v.operator.TimeUntilPromotion(); remaining > 0 { // The latest new server must be a voter.
+		v.sim.Sleep(remaining)
+	}
 
 	order := v.sim.Rand.Perm(len(members))
 	checkedAll := true
@@ -127,15 +133,6 @@ func (v *Validator) checkMinorities(client *workload.Client) {
 		v.sim.CountGuarantee(scenario.Minorities)
 	}
 	v.awaitRecovery(client)
-}
-
-// awaitPromotion waits, with the busy clients paused, until the latest new server must be a voter.
-func (v *Validator) awaitPromotion() {
-	if remaining := v.operator.TimeUntilPromotion(); remaining > 0 {
-		v.workload.PauseClients()
-		v.sim.Sleep(remaining)
-		v.workload.ResumeClients()
-	}
 }
 
 // writeAtEach writes a fresh key with a value of the maximum size at each target, and returns the acknowledged keys.

@@ -9,58 +9,55 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// checkLoadedKeys reads back a few evenly spaced keys of the latest load, including the first and the last.
+// checkLoadedKeys reads back a few evenly spaced keys of the latest loads, including the first and the last.
 func (v *Validator) checkLoadedKeys(client *workload.Client) {
 	const samples = 4
 	loaded := v.workload.TakeLoadedKeys()
-
-	var keys []string
-	if len(loaded) > 0 {
-		for i := range samples {
-			keys = append(keys, loaded[i*(len(loaded)-1)/(samples-1)])
-		}
-	}
-	v.readBack(client, func(int) []string { return keys })
-}
-
-// finalKeysFor returns the keys to read from a server at the end of the run. There may be thousands of fresh keys, so
-// they are divided among the members. Every member gets all other keys.
-func (v *Validator) finalKeysFor(server int) []string {
-	if server == clients.AnyServer {
-		return v.workload.Pool.Keys()
-	}
-
-	var keys []string
-	owners := rotation{servers: v.cluster.MemberIDs()}
-	for _, key := range v.workload.Pool.Keys() {
-		if workload.IsFreshKey(key) {
-			owners.advance()
-			if owners.current() != server {
-				continue
-			}
-		}
-		keys = append(keys, key)
-	}
-	return keys
-}
-
-// readBack reads keys from each server, and compares the local copies with the results. All faults must be healed, and
-// no other client may write these keys.
-func (v *Validator) readBack(client *workload.Client, keysFor func(server int) []string) {
-	if !client.Has(checker.Get) {
+	if len(loaded) == 0 || !client.Has(checker.Get) {
 		return
 	}
 
-	targets := v.cluster.MemberIDs()
-	if !v.allServersAnswer {
-		targets = []int{clients.AnyServer}
+	v.workload.PauseClients() // Further writes could bring a snapshot that repairs a wrong copy.
+	members := v.cluster.MemberIDs()
+	var reads []keyRead
+	for i := range samples {
+		key := loaded[i*(len(loaded)-1)/(samples-1)]
+		reads = append(reads, keyRead{key: key, getAt: members, compareAt: members})
 	}
-	for _, server := range targets {
-		if key, ok := client.ReadEach(keysFor(server), server, v.timeout()); !ok {
-			v.failUnansweredRead(server, key)
+	v.readBack(client, reads)
+}
+
+// A keyRead says at which servers a key is read.
+type keyRead struct {
+	key       string
+	getAt     []int // not empty
+	compareAt []int
+}
+
+// readBack reads keys with Get, and compares the local copies with the results. All faults must be healed, and no other
+// client may write these keys.
+func (v *Validator) readBack(client *workload.Client, reads []keyRead) {
+	for _, read := range reads {
+		targets := read.getAt
+		if !v.allServersAnswer {
+			targets = []int{clients.AnyServer}
+		}
+		for _, server := range targets {
+			if _, ok := client.ReadEach([]string{read.key}, server, v.timeout()); !ok {
+				v.failUnansweredRead(server, read.key)
+			}
 		}
 	}
-	v.compareCopies(client, keysFor)
+
+	if v.isFullyReplicated() {
+		v.compareCopies(client, reads)
+	}
+}
+
+// isFullyReplicated reports whether every member stores every key. Otherwise it is unknown which servers have a copy.
+func (v *Validator) isFullyReplicated() bool {
+	copies := v.cluster.Program.ReplicationFactor
+	return copies == 0 || copies >= len(v.cluster.MemberIDs())
 }
 
 func (v *Validator) failUnansweredRead(server int, key string) {
@@ -72,15 +69,10 @@ func (v *Validator) failUnansweredRead(server int, key string) {
 }
 
 // compareCopies checks Equal Copies for keys that the client has just read.
-func (v *Validator) compareCopies(client *workload.Client, keysFor func(server int) []string) {
-	members := v.cluster.MemberIDs()
-	if copies := v.cluster.Program.ReplicationFactor; 0 < copies && copies < len(members) {
-		return // It is unknown which servers store a key.
-	}
-
-	for _, server := range members {
-		for _, key := range keysFor(server) {
-			supported := v.compareCopy(client, server, key)
+func (v *Validator) compareCopies(client *workload.Client, reads []keyRead) {
+	for _, read := range reads {
+		for _, server := range read.compareAt {
+			supported := v.compareCopy(client, server, read.key)
 			if !supported {
 				return
 			}

@@ -46,11 +46,11 @@ func (v *Validator) CheckFinalState() {
 	v.requireEachKindOfWrite(client)
 	v.requireModelOperation(client)
 
-	v.readBack(client, v.finalKeysFor)
+	v.readFinalState(client)
 	v.checkFinalWatches(client)
 	ranAdminOperation := v.retryAdminOperations()
 	if ranAdminOperation { // The operation may have destroyed data.
-		v.readBack(client, v.finalKeysFor)
+		v.readFinalState(client)
 	}
 
 	if !v.allServersAnswer {

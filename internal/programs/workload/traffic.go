@@ -8,13 +8,26 @@ import (
 	"github.com/raftcheck/raftcheck/internal/clients"
 )
 
-// SetWorkload scales the pauses of the busy clients, and sets [clients.Behavior.Deletes].
-func (w *Workload) SetWorkload(pausePercent, deletePercent int) {
+// SetWorkload scales the pauses of the busy clients, and sets the Deletes and Burst of [clients.Behavior].
+func (w *Workload) SetWorkload(pausePercent, deletePercent, burst int) {
 	w.Pool.SetWorkload(func(b *clients.Behavior) {
 		b.ShortestPause = b.ShortestPause * time.Duration(pausePercent) / 100
 		b.LongestPause = b.LongestPause * time.Duration(pausePercent) / 100
 		b.Deletes = deletePercent
+		b.Burst = burst
 	})
+}
+
+// BurstAround makes the busy clients work shortly before a virtual time, so that a fault at that time meets requests in
+// flight, and again just after it.
+func (w *Workload) BurstAround(at time.Duration) {
+	const scenarioCaller = 0
+	lead := w.cluster.Election / 50
+	remaining := max(0, at-w.sim.Now())
+	if remaining > lead {
+		w.sim.Network().AfterAs(scenarioCaller, remaining-lead, w.Pool.BeginBurst)
+	}
+	w.sim.Network().AfterAs(scenarioCaller, remaining, w.Pool.BeginBurst)
 }
 
 // StartBusyClients starts n clients that read and write until the faults stop.
@@ -107,16 +120,25 @@ const (
 	sufficientLoad = 100
 )
 
-// Load writes fresh keys until n of them are acknowledged, or the time has passed.
-func (w *Workload) Load(n int, within time.Duration) {
+// Load writes fresh keys until n of them are acknowledged, or the time has passed. The values have the given size,
+// but at most that of [Workload.EnableLargeValues]. If either is 0, they are short.
+func (w *Workload) Load(n, valueBytes int, within time.Duration) {
 	w.sim.Step()
 	for len(w.loadClients) < loadConcurrency {
-		w.loadClients = append(w.loadClients, w.AddClient(w.cluster.Election/5))
+		w.loadClients = append(w.loadClients, w.AddClient(DefaultTimeout))
 	}
 
 	l := &load{target: n, deadline: w.sim.Now() + within}
 	var writers []func()
-	for _, cl := range w.loadClients {
+	concurrency := loadConcurrency
+	timeout := w.cluster.Election / 5
+	if valueBytes > 0 { // Concurrent large writes would time out on a slow link.
+		concurrency = 1
+		timeout = w.cluster.Election
+	}
+	for _, cl := range w.loadClients[:concurrency] {
+		cl.timeout = timeout
+		cl.setValueSize(min(valueBytes, w.maxValueBytes))
 		writers = append(writers, func() { l.run(cl) })
 	}
 	wait := w.sim.InBackground(writers...)
@@ -125,13 +147,13 @@ func (w *Workload) Load(n int, within time.Duration) {
 	w.sim.Step()
 	written := len(l.keys)
 	w.sim.Note("%d new keys are written", written)
-	w.loadedKeys = l.keys
+	w.loadedKeys = append(w.loadedKeys, l.keys...)
 	if written < min(n, sufficientLoad) {
 		w.sim.NoteNotReached(fmt.Sprintf("the program has accepted only %d of %d new keys in %v", written, n, within))
 	}
 }
 
-// TakeLoadedKeys returns the acknowledged keys of the latest load, and forgets them.
+// TakeLoadedKeys returns the acknowledged keys of the loads since its last call.
 func (w *Workload) TakeLoadedKeys() []string {
 	keys := w.loadedKeys
 	w.loadedKeys = nil

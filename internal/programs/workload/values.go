@@ -14,10 +14,16 @@ func (w *Workload) EnableLargeValues(maxBytes int) { w.maxValueBytes = maxBytes 
 // UseMaxValueSize makes all of the client's values as large as the workload allows, until restore is called.
 func (cl *Client) UseMaxValueSize() (restore func()) {
 	previous := cl.Suffix
-	if cl.w.maxValueBytes > 0 {
-		cl.Suffix = func() string { return SizeSuffix(cl.w.maxValueBytes) }
-	}
+	cl.setValueSize(cl.w.maxValueBytes)
 	return func() { cl.Suffix = previous }
+}
+
+// setValueSize gives all of the client's values one size, or makes them short if bytes is 0.
+func (cl *Client) setValueSize(bytes int) {
+	cl.Suffix = nil
+	if bytes > 0 {
+		cl.Suffix = func() string { return SizeSuffix(bytes) }
+	}
 }
 
 // randomSizeSuffix makes some values large, with a log-uniform distribution of sizes.

@@ -81,6 +81,7 @@ func New(s *sim.Sim, cluster *servers.Cluster) *Workload {
 		Values:        "%d-%d",
 		ShortestPause: 2 * time.Millisecond,
 		LongestPause:  cluster.Election / 8,
+		LongestRest:   cluster.Election,
 		ErrorPause:    errorPause,
 		TestsState:    true,
 	}, w.NewClient)
