@@ -176,8 +176,11 @@ func sysEpollPwait2(t *thread) result {
 // doEpollWait handles the first three arguments, which all variants of epoll_wait have in common.
 func (t *thread) doEpollWait(timeout int64) result {
 	d := t.fdArg(0)
+	if d == nil {
+		return fromErrno(unix.EBADF)
+	}
 	maxEvents := min(int(t.intArg(2)), maxEpollEvents)
-	if d == nil || d.epoll == nil || maxEvents <= 0 {
+	if d.epoll == nil || maxEvents <= 0 {
 		return fromErrno(unix.EINVAL)
 	}
 

@@ -32,6 +32,10 @@ func sysGetcpu(t *thread) result {
 
 // sysSchedGetaffinity handles sched_getaffinity(pid, size, mask), which returns the size of the mask.
 func sysSchedGetaffinity(t *thread) result {
+	if tid := t.intArg(0); tid != supervisorPID && t.threadOrSelf(tid) == nil {
+		return fromErrno(unix.ESRCH)
+	}
+
 	onlyFirstCPU := uint64(1)
 	copyOut(t, t.arg(2), onlyFirstCPU)
 	return result(unsafe.Sizeof(onlyFirstCPU))

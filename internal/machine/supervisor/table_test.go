@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
 	"golang.org/x/sys/unix"
 )
 
@@ -149,4 +150,22 @@ func TestManual(t *testing.T) {
 	got, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, want, string(got), "run: go test ./internal/machine/supervisor -run TestManual -update")
+}
+
+// TestCPython in package machine checks the other half of each entry, the list of tests.
+func TestExpectedFailuresQuoteTheTable(t *testing.T) {
+	data, err := os.ReadFile("../testdata/cpython/gaps.yaml")
+	require.NoError(t, err)
+	var entries []struct{ Syscall, Gap string }
+	require.NoError(t, yaml.Unmarshal(data, &entries))
+	require.NotEmpty(t, entries)
+
+	notes := map[string]string{}
+	for _, row := range syscallTable() {
+		notes[row.name] = row.note
+	}
+	for _, entry := range entries {
+		require.NotEmpty(t, entry.Gap, entry.Syscall)
+		require.Contains(t, notes[entry.Syscall], entry.Gap, "gaps.yaml quotes a gap of %s", entry.Syscall)
+	}
 }

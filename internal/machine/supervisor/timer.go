@@ -129,17 +129,29 @@ func sysAlarm(t *thread) result {
 // sysSetitimer handles setitimer(which, new, old). The timers other than ITIMER_REAL count CPU time, which does not
 // pass during a computation.
 func sysSetitimer(t *thread) result {
+	v := copyIn[unix.Itimerval](t, t.arg(1))
+	if uint32(t.arg(0)) > unix.ITIMER_PROF || !isValidTimeval(v.Value) || !isValidTimeval(v.Interval) {
+		return fromErrno(unix.EINVAL)
+	}
+
 	var old timerSetting
 	if t.intArg(0) == unix.ITIMER_REAL {
-		v := copyIn[unix.Itimerval](t, t.arg(1))
 		old = t.sup.timers.set(t.realTimer, timerSetting{value: v.Value.Nano(), interval: v.Interval.Nano()})
 	}
 	copyOut(t, t.arg(2), old.itimerval())
 	return 0
 }
 
+func isValidTimeval(tv unix.Timeval) bool {
+	return tv.Sec >= 0 && 0 <= tv.Usec && tv.Usec < second/microsecond
+}
+
 // sysGetitimer handles getitimer(which, value).
 func sysGetitimer(t *thread) result {
+	if uint32(t.arg(0)) > unix.ITIMER_PROF {
+		return fromErrno(unix.EINVAL)
+	}
+
 	var setting timerSetting
 	if t.intArg(0) == unix.ITIMER_REAL {
 		setting = t.sup.timers.get(t.realTimer)
