@@ -131,6 +131,12 @@ func TestReportsOfNativePrograms(t *testing.T) {
 		require.Regexp(b, `^thread "worker" got signal 11 \(segmentation fault\)\n\tfollow_null `, b.exit(0).Crash)
 		require.Regexp(b, `^follow_null, from `, b.exit(0).Place)
 	})
+	run("a hidden file does not excuse an earlier crash", func(b *bench) {
+		b.start(0, "crash-handler")
+		b.net.Sleep(time.Second)
+		require.Regexp(b, "/proc/interrupts", b.Limits())
+		require.Empty(b, b.SuspectLimits(true))
+	})
 	run("a panic is seen in writev", func(b *bench) {
 		b.start(0, "report", "thread 'main' ", "panicked at main.rs:1:1\n")
 		b.net.Sleep(time.Second)

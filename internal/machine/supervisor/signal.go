@@ -125,6 +125,7 @@ func (t *thread) handleSignalStop(signal unix.Signal) unix.Signal {
 
 	// This is the last moment at which the stack of a crashing thread can be read.
 	if crashSignals.has(signal) {
+		t.gotCrashSignal = true
 		state := t.readSignalState()
 		if isFatal := !state.caught.has(signal) && !state.ignored.has(signal); isFatal {
 			t.crash = fmt.Appendf(nil, "thread %q got signal %d (%v)\n%s", t.name, signal, signal, t.stackTrace())

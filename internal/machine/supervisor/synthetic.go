@@ -57,6 +57,7 @@ func fixedFiles() map[string]string {
 		"/proc/sys/fs/file-max":                  "1048576\n",
 		"/proc/sys/fs/nr_open":                   "1048576\n",
 		"/proc/sys/kernel/core_pattern":          "core\n",
+		"/proc/sys/kernel/core_uses_pid":         "0\n",
 		"/proc/sys/kernel/pid_max":               "32768\n",
 		"/proc/sys/kernel/threads-max":           "32768\n",
 		"/proc/sys/net/core/somaxconn":           "4096\n",
@@ -128,7 +129,11 @@ func (t *thread) openProc(p pathAt, path string, flags, mode uint64) result {
 	}
 
 	if _, exists := stat(generic); exists && !optionalProcPattern.MatchString(generic) {
-		devices.ReportLimit(protocol.Optional,
+		impact := protocol.Optional
+		if t.gotCrashSignal {
+			impact = protocol.Harmless // Crash handlers read much of /proc, which must not excuse the crash.
+		}
+		devices.ReportLimit(impact,
 			"the program tried to open "+generic+", which failed: raftcheck does not simulate this file")
 	}
 	return fromErrno(unix.ENOENT)

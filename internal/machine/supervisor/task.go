@@ -98,6 +98,8 @@ type thread struct {
 
 	// mayHaveSignal is false if no signal can be pending, which saves reading /proc before the thread blocks.
 	mayHaveSignal bool
+	// gotCrashSignal says that one of [crashSignals] has been delivered to the thread.
+	gotCrashSignal bool
 	// mustRestart says that a signal has interrupted the restartable syscall restartSysno, and has not been delivered
 	// yet. See [thread.interruptSyscall].
 	mustRestart  bool
