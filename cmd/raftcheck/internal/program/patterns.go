@@ -37,19 +37,22 @@ func (p patterns) interpret(r response) (answer, error) {
 	value, isOK := p.matchOK(r)
 	switch {
 	case p.Refused != nil && p.Refused.MatchString(text):
-		return answer{}, fmt.Errorf("%w: %s", programiface.ErrRefused, strings.TrimSpace(text))
+		return answer{}, fmt.Errorf("%w: %s", programiface.ErrRefused, oneLine(text))
 	case (!isOK || p.OK == nil) && p.No != nil && p.No.MatchString(text):
 		return answer{No: true}, nil
 	case !r.succeeded:
-		return answer{}, fmt.Errorf("the reply is %s", strings.TrimSpace(text))
+		return answer{}, fmt.Errorf("the reply is %s", oneLine(text))
 	case !isOK:
-		return answer{}, fmt.Errorf("line %d: neither ok nor no matches %s", p.line, strings.TrimSpace(text))
+		return answer{}, fmt.Errorf("line %d: neither ok nor no matches %s", p.line, oneLine(text))
 	case p.Base64:
 		decoded, err := base64.StdEncoding.DecodeString(value)
 		return answer{Value: string(decoded)}, err
 	}
 	return answer{Value: value}, nil
 }
+
+// oneLine joins the lines of a text, because reports list one error per line.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // matchOK reports whether a response is a success. Its value is the first group of OK, or else the body.
 func (p patterns) matchOK(r response) (value string, ok bool) {
