@@ -82,6 +82,10 @@ type Program struct {
 	// program must accept writes while fewer than half of these are unavailable. With 1 or 2, it guarantees nothing
 	// while a server is unavailable.
 	ReplicationFactor int
+	// DynamicQuorum means that the program drops an unreachable server from its quorum, as Galera does, or Patroni
+	// with its synchronous standby. Unlike in Raft, a majority of the servers is then not always enough, so the program
+	// only has to survive the loss of a minority after it has fully recovered from the previous fault.
+	DynamicQuorum bool
 	// MaxValueSize is the size in bytes of the largest value, from 16 to 1,000,000. The default is the highest of
 	// these. Only some seeds have values of more than 16 bytes.
 	MaxValueSize int

@@ -53,6 +53,9 @@ func (v *Validator) Probe(guarantees []sim.Guarantee) {
 
 // canTolerate reports whether absent is a non-empty set of servers without which the cluster must stay available.
 func (v *Validator) canTolerate(absent []int) bool {
+	if v.cluster.Program.DynamicQuorum { // The faults may have removed the other servers from the quorum.
+		return false
+	}
 	return 0 < len(absent) && len(absent) <= v.cluster.FaultTolerance() && v.operator.IsIdle()
 }
 
@@ -122,6 +125,7 @@ func (v *Validator) checkMinorities(client *workload.Client) {
 		}
 		slices.Sort(minority)
 
+		v.awaitFullQuorum(client)
 		keys := v.writeAtEach(client, minority)
 		checked := v.checkAvailableWithout(client, minority, keys...)
 		if !checked {
@@ -133,6 +137,16 @@ func (v *Validator) checkMinorities(client *workload.Client) {
 		v.sim.CountGuarantee(scenario.Minorities)
 	}
 	v.awaitRecovery(client)
+}
+
+// awaitFullQuorum waits until a program with a dynamic quorum must have taken all servers back. A server may answer
+// reads before that, so it also waits for the time of an election.
+func (v *Validator) awaitFullQuorum(client *workload.Client) {
+	if !v.cluster.Program.DynamicQuorum {
+		return
+	}
+	v.awaitRecovery(client)
+	v.sim.Sleep(v.cluster.Election)
 }
 
 // writeAtEach writes a fresh key with a value of the maximum size at each target, and returns the acknowledged keys.

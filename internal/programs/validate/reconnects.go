@@ -30,6 +30,7 @@ func (v *Validator) checkReconnects(client *workload.Client) {
 	minority := slices.Sorted(slices.Values(members[:spare]))
 	majority := slices.Sorted(slices.Values(members[spare:]))
 
+	v.awaitFullQuorum(client)
 	v.sim.Separate(minority)
 	v.changeClientLinks(minority, (*labrpc.Link).Cut)
 	v.requireMajority(client, majority, minority, nil)
