@@ -1,3 +1,4 @@
+#include "go_asm.h"
 #include "textflag.h"
 
 // These functions replace those of the vDSO (see vdso.go). They never run in the supervisor, which only copies them
@@ -32,7 +33,7 @@
 	MOVL $call, AX      \
 	SYSCALL             \
 	RET                 \
-	ADDQ $1000, NOW(CX) \
+	ADDQ $const_syscallDuration, NOW(CX) \
 	MOVQ NOW(CX), AX
 
 // int clock_gettime(clockid_t clockid, struct timespec *tp)

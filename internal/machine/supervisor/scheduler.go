@@ -17,8 +17,10 @@ import (
 // which syscalls threads switch, so the host's scheduler has no influence on a run.
 
 const (
-	// syscallDuration is the virtual time that a syscall takes. Computation takes none.
-	syscallDuration = microsecond
+	// syscallDuration is the virtual time that a syscall takes. Computation takes none. It is a prime number of
+	// nanoseconds, because a loop that reads the clock would otherwise see each millisecond begin at the same place,
+	// and code that waits for a tick between two particular reads would spin for seconds.
+	syscallDuration int64 = 1013
 	// maxStepDuration is the virtual time after which a busy machine yields to the rest of the simulation.
 	maxStepDuration = millisecond
 	// preemptOneIn is the inverse of the probability that a thread is preempted at a syscall.

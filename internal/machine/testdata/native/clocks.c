@@ -7,7 +7,22 @@ static struct timespec soon(clockid_t clock) {
 	return (struct timespec){at / 1000000000, at % 1000000000};
 }
 
+// ticks_anywhere reports whether a new millisecond can begin before both the odd and the even reads of a clock.
+// MariaDB measures the resolution at each start with pairs of reads, until the two reads of a pair differ.
+static int ticks_anywhere(void) {
+	int ticks[2] = {0, 0};
+	long last = nanoseconds(CLOCK_MONOTONIC) / 1000000;
+	for (long i = 0; ticks[0] + ticks[1] < 100 && !(ticks[0] > 3 && ticks[1] > 3); i++) {
+		long now = nanoseconds(CLOCK_MONOTONIC) / 1000000;
+		ticks[i % 2] += now != last;
+		last = now;
+	}
+	return ticks[0] > 3 && ticks[1] > 3;
+}
+
 int main() {
+	SHOW(ticks_anywhere());
+
 	long began, expirations;
 	struct timespec at;
 	struct timeval day;
