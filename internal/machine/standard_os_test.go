@@ -11,7 +11,7 @@ func TestStandardOS(t *testing.T) {
 			TestStdPipe`,
 		"named pipes":                    "TestFifoEOF TestFIFONonBlockingEOF",
 		"paths of more than 4,000 bytes": "TestGetwdDeepWithPWDSet TestRemoveAllLongPath",
-		"the access time of a file":      "TestChtimesOmit TestRootChtimes",
+		"the access time of a file":      "TestChtimesOmit",
 		"its own `epoll`":                "TestGetPollFDAndNetwork",
 	})
 }
