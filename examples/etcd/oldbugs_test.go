@@ -8,15 +8,16 @@ import (
 	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
-// oldBugs are published bugs of etcd 3.5.5. The default seeds of all scenarios find them, too, but take longer.
+// oldBugs are published bugs of etcd 3.5.
 var oldBugs = []struct {
-	issue, reason, property, scenario string
-	servers, seeds                    int
+	issue, version, reason, property, scenario string
+	servers, seeds                             int
 }{
-	{"18089", "a compaction drops a delete that a watch needs", "Watch Completeness", "Maintenance", 1, 12},
-	{"14685", "a crash in a defragmentation applies writes again", "Write Once", "Maintenance", 1, 24},
-	{"20221", "a watch from a future revision gets older progress", "Watch Start", "NoFaults", 1, 20},
-	{"15271", "a watch goes back after its server has got a snapshot", "Watch Order", "Pauses", 3, 24},
+	{"18089", "3.5.5", "a compaction drops a delete that a watch needs", "Watch Completeness", "Maintenance", 1, 12},
+	{"14685", "3.5.5", "a crash in a defragmentation applies writes again", "Write Once", "Maintenance", 1, 24},
+	{"20221", "3.5.5", "a watch from a future revision gets older progress", "Watch Start", "NoFaults", 1, 20},
+	{"15271", "3.5.5", "a watch goes back after its server has got a snapshot", "Watch Order", "Pauses", 3, 24},
+	{"13766", "3.5.2", "the applied index is saved before its write", "Equal Copies", "Restarts", 3, 8},
 }
 
 // oldNames gives the settings the names that they have in etcd 3.5, which ignores unknown names.
@@ -31,8 +32,8 @@ func TestOldBugs(t *testing.T) {
 	for _, bug := range oldBugs {
 		t.Run(bug.issue, func(t *testing.T) {
 			p := withPromises(etcd())
-			p.Main = p.Main + "@v3.5.5"
-			p.Version = "3.5.5"
+			p.Main = p.Main + "@v" + bug.version
+			p.Version = bug.version
 			p.Sizes = []int{bug.servers}
 			p.MaxValueSize = 16
 			files := p.Files

@@ -107,6 +107,12 @@ func (m *Machine) StallLocks(n int, maxDelay time.Duration, seed uint64) {
 	m.post(protocol.StallArgs{OneIn: int64(n), MaxDelay: maxDelay, Seed: seed}.Record())
 }
 
+// StallUpdates is like [Machine.StallLocks] for the mutexes that the program holds during an fsync.
+func (m *Machine) StallUpdates(n int, maxDelay time.Duration, seed uint64) {
+	defer m.lock()()
+	m.post(protocol.StallArgs{OneIn: int64(n), MaxDelay: maxDelay, Seed: seed, OnlyUpdates: true}.Record())
+}
+
 // SetClock moves the wall clock, and sets the speed of both clocks in percent.
 func (m *Machine) SetClock(jump time.Duration, percent int) {
 	defer m.lock()()

@@ -62,6 +62,7 @@ type ProgramFaults interface {
 	FreeDisk(server int)
 	FailDisk(server, k int)
 	SetClock(server int, jump time.Duration, speedPercent int)
+	DelayUpdates(oneIn int, maxDelay time.Duration)
 	DelayLocks(oneIn int, maxDelay time.Duration)
 }
 

@@ -146,6 +146,9 @@ var actionSpecs = map[Kind]actionSpec{
 	Speed: {replica: true, count: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.SetClock(server, 0, a.Count)
 	})},
+	StallUpdates: {count: true, duration: true, do: onProgram(func(c scenario.Programs, a Action, _ int) {
+		c.DelayUpdates(a.Count, time.Duration(a.For))
+	})},
 	Load: {
 		count: true, size: true, duration: true, waits: true,
 		do: onProgram(func(c scenario.Programs, a Action, _ int) {

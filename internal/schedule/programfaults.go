@@ -78,20 +78,19 @@ func (g *generator) kill(at Moment) Moment {
 // Meanwhile a background goroutine may save a half-finished update, as in etcd's issue 13766.
 func (g *generator) killDuringStall(at Moment) Moment {
 	const writes = 8
-	g.add(at, Action{Do: Write, Count: g.Replicas}) // There must be something to save.
-	at += g.unscaledDuration(5*time.Millisecond, 20*time.Millisecond)
-	g.add(at, Action{Do: Stall, Count: 16 << g.rand.IntN(3), For: g.unscaledDuration(time.Second, 2*time.Second)})
+	g.add(at, Action{Do: Rest}) // The busy clients would overwrite a key that is lost.
+	g.add(at, Action{Do: StallUpdates, Count: 4 << g.rand.IntN(2), For: Moment(3 * time.Second)})
 	for range writes {
 		g.add(at, Action{Do: Write, Count: g.Replicas})
-		at += g.unscaledDuration(5*time.Millisecond, 20*time.Millisecond)
+		at += Moment(g.logUniform(15*time.Millisecond, 50*time.Millisecond)).rounded()
 	}
 
-	at += g.unscaledDuration(100*time.Millisecond, 250*time.Millisecond)
+	at += Moment(g.logUniform(100*time.Millisecond, 250*time.Millisecond)).rounded()
 	for server := range Target(g.Replicas) {
 		g.addOn(at, Kill, server)
 	}
 	g.add(at, Action{Do: Stall, Count: 1})
-	return g.restartAll(at)
+	return g.add(g.restartAll(at), Action{Do: Probe}) // The probe ends the clients' rest.
 }
 
 // shutdown sends SIGTERM to some servers, which tests their graceful shutdown.

@@ -88,3 +88,14 @@ func (f *Injector) DelayLocks(n int, maxDelay time.Duration) {
 		}
 	})
 }
+
+// DelayUpdates is like [Injector.DelayLocks], which also heals it, but aims at the locks of persistent state.
+func (f *Injector) DelayUpdates(n int, maxDelay time.Duration) {
+	text := fmt.Sprintf("one lock of persistent state in %d stalls for up to %v", n, maxDelay)
+	f.sim.Inject("stall", nil, text, func() {
+		for i, s := range f.cluster.Servers {
+			f.countOnEffect(i)
+			s.Machine.StallUpdates(n, maxDelay, f.sim.Seed()^uint64(f.sim.Now()))
+		}
+	})
+}

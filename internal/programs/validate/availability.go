@@ -39,7 +39,7 @@ func (v *Validator) Probe(guarantees []sim.Guarantee) {
 		v.AwaitMembershipChanges()
 		v.sim.TimeRecovery("each server was back", nil, v.cluster.RecoveryTime(), func() { v.awaitRecovery(client) })
 		v.operator.FinishChanges()
-		v.checkLoadedKeys(client)
+		v.checkRecentKeys(client)
 		v.workload.ResumeClients()
 
 		if slices.Contains(guarantees, scenario.Minorities) {

@@ -9,22 +9,27 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// checkLoadedKeys reads back a few evenly spaced keys of the latest loads, including the first and the last.
-func (v *Validator) checkLoadedKeys(client *workload.Client) {
+// checkRecentKeys reads back fresh keys that were written since the last probe. It cannot wait for the final reads,
+// because a later snapshot would repair a wrong copy. Of the loads it reads a few evenly spaced keys, including the
+// first and the last.
+func (v *Validator) checkRecentKeys(client *workload.Client) {
 	const samples = 4
-	loaded := v.workload.TakeLoadedKeys()
-	if len(loaded) == 0 || !client.Has(checker.Get) {
-		return
-	}
-
-	v.workload.PauseClients() // Further writes could bring a snapshot that repairs a wrong copy.
 	members := v.cluster.MemberIDs()
+
 	var reads []keyRead
-	for i := range samples {
+	for i, key := range v.workload.TakeRecentKeys() {
+		reads = append(reads, keyRead{key: key, getAt: []int{members[i%len(members)]}, compareAt: members})
+	}
+	loaded := v.workload.TakeLoadedKeys()
+	for i := 0; i < samples && len(loaded) > 0; i++ {
 		key := loaded[i*(len(loaded)-1)/(samples-1)]
 		reads = append(reads, keyRead{key: key, getAt: members, compareAt: members})
 	}
-	v.readBack(client, reads)
+
+	if len(reads) > 0 && client.Has(checker.Get) {
+		v.workload.PauseClients() // Their writes could cause such a snapshot.
+		v.readBack(client, reads)
+	}
 }
 
 // A keyRead says at which servers a key is read.

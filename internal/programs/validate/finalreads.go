@@ -8,14 +8,14 @@ import (
 // A Get needs a quorum, so it costs several times as much as a GetLocal. If the local copies can be compared, the final
 // reads therefore rely on them, and use Get on a sample that shows whether Get agrees with the copies.
 const (
-	// sampledFreshKeys is about how many acknowledged fresh keys are read with Get.
-	sampledFreshKeys = 50
-	// sampledSharedKeys is about how many of the other keys are read with Get at every member, instead of at one.
+	// sampledLoadedKeys is about how many keys of loads are read with Get.
+	sampledLoadedKeys = 50
+	// sampledSharedKeys is about how many shared keys are read with Get at every member, instead of at one.
 	sampledSharedKeys = 8
 )
 
-// readFinalState reads every key of the history. There may be thousands of fresh keys, so they are divided among the
-// members. Every member is asked for all other keys.
+// readFinalState reads every key of the history. Loads write thousands of keys, so those are divided among the
+// members. The local copies of all other keys are compared at every member.
 func (v *Validator) readFinalState(client *workload.Client) {
 	if !client.Has(checker.Get) {
 		return
@@ -24,32 +24,34 @@ func (v *Validator) readFinalState(client *workload.Client) {
 	members := v.cluster.MemberIDs()
 	owners := rotation{servers: members}
 	keys := v.workload.Pool.Keys()
-	values := v.acknowledgedFreshKeys()
+	values := v.loadedValues()
 	hasCopies := v.isFullyReplicated() && !client.GetLocal(members[0], workload.ProbeKey).Unsupported
 
 	var reads []keyRead
 	for _, key := range keys {
 		owners.advance()
 		owner := []int{owners.current()}
-		if !workload.IsFreshKey(key) {
-			read := keyRead{key: key, getAt: members, compareAt: members}
-			isSampled := client.Rand.IntN(len(keys)-len(values)) < sampledSharedKeys
-			if hasCopies && !isSampled {
-				read.getAt = owner
-			}
-			reads = append(reads, read)
-			continue
-		}
+		read := keyRead{key: key, getAt: owner, compareAt: members}
 
-		value, isAcknowledged := values[key]
-		if hasCopies && isAcknowledged && client.Rand.IntN(len(values)) >= sampledFreshKeys {
-			// After one missing, unreadable or different copy, all remaining keys get the full check.
-			hasCopies = v.confirmLocally(client, owners.current(), key, value)
-			if hasCopies {
-				continue
+		value, isLoaded := values[key]
+		switch {
+		case isLoaded:
+			read.compareAt = owner
+			isSampled := client.Rand.IntN(len(values)) < sampledLoadedKeys
+			if hasCopies && !isSampled {
+				// After one missing, unreadable or different copy, all remaining keys get the full check.
+				hasCopies = v.confirmLocally(client, owners.current(), key, value)
+				if hasCopies {
+					continue
+				}
+			}
+		case !workload.IsFreshKey(key):
+			isSampled := client.Rand.IntN(len(keys)-len(values)) < sampledSharedKeys
+			if !hasCopies || isSampled {
+				read.getAt = members
 			}
 		}
-		reads = append(reads, keyRead{key: key, getAt: owner, compareAt: owner})
+		reads = append(reads, read)
 	}
 	v.readBack(client, reads)
 }
@@ -65,11 +67,11 @@ func (v *Validator) confirmLocally(client *workload.Client, server int, key, val
 	return true
 }
 
-// acknowledgedFreshKeys returns the values of the fresh keys whose only write was acknowledged.
-func (v *Validator) acknowledgedFreshKeys() map[string]string {
+// loadedValues returns the acknowledged writes of all loads. No client writes their keys again.
+func (v *Validator) loadedValues() map[string]string {
 	values := map[string]string{}
 	for _, op := range v.workload.Pool.Recorder.History() {
-		if op.Input.Kind == checker.Put && op.Outcome == checker.Done && workload.IsFreshKey(op.Input.Key) {
+		if op.Input.Kind == checker.Put && op.Outcome == checker.Done && v.workload.IsLoadClient(op.Client) {
 			values[op.Input.Key] = op.Input.Value
 		}
 	}

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -108,8 +109,21 @@ func (w *Workload) startLongWrite(server int) {
 
 	w.sim.Go(func() {
 		defer cl.inUse.Store(false)
-		cl.PutFreshKey(server)
+		key, _ := cl.PutFreshKey(server) // The servers must also agree about a write with an unknown outcome.
+
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.recentKeys = append(w.recentKeys, key)
 	})
+}
+
+// TakeRecentKeys returns the fresh keys whose [Workload.Write] has ended since the last call.
+func (w *Workload) TakeRecentKeys() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	keys := w.recentKeys
+	w.recentKeys = nil
+	return keys
 }
 
 const (
@@ -151,6 +165,11 @@ func (w *Workload) Load(n, valueBytes int, within time.Duration) {
 	if written < min(n, sufficientLoad) {
 		w.sim.NoteNotReached(fmt.Sprintf("the program has accepted only %d of %d new keys in %v", written, n, within))
 	}
+}
+
+// IsLoadClient reports whether the client with an ID belongs to [Workload.Load].
+func (w *Workload) IsLoadClient(id int) bool {
+	return slices.ContainsFunc(w.loadClients, func(cl *Client) bool { return cl.ID == id })
 }
 
 // TakeLoadedKeys returns the acknowledged keys of the loads since its last call.

@@ -48,6 +48,7 @@ type Workload struct {
 	mu              sync.Mutex // guards the fields below, which all clients update
 	stats           Stats
 	writtenKeys     map[string]bool             // the keys with an acknowledged write
+	recentKeys      []string                    // see TakeRecentKeys
 	healedFaults    int                         // the simulator's fault count at the last RecordHealing
 	lastWriter      int                         // the server that acknowledged the latest write
 	latestPosition  int64                       // the highest position of a change that a watch has delivered

@@ -153,17 +153,17 @@ func countCall() {
 }
 
 // MachineBeforeLock may be nil. It is called before a goroutine locks a mutex, and may sleep. place is a hash of the
-// call site.
-var MachineBeforeLock func(place uintptr)
+// call site, and state points to the state word of the mutex.
+var MachineBeforeLock func(place uintptr, state *int32)
 
 //go:linkname beforeLock internal/sync.beforeLock
 //go:noinline
-func beforeLock() {
+func beforeLock(state *int32) {
 	countCall()
 	if MachineBeforeLock != nil && canSleep(getg()) {
 		var callers [2]uintptr
 		fpTracebackPCs(unsafe.Pointer(getcallerfp()), callers[:])
-		MachineBeforeLock(callers[0] + 31*callers[1])
+		MachineBeforeLock(callers[0]+31*callers[1], state)
 	}
 }
 

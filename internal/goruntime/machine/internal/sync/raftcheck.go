@@ -7,4 +7,4 @@ import _ "unsafe" // for linkname
 // beforeLock is in runtime/raftcheck_loops.go.
 //
 //go:linkname beforeLock
-func beforeLock()
+func beforeLock(state *int32)

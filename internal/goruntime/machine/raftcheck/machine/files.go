@@ -202,6 +202,9 @@ func (c *call) beginSync() {
 		if f.isOnDisk() {
 			c.syncStart = f.BeginSync()
 		}
+		if savers != nil {
+			savers.recordSync()
+		}
 	}
 }
 

@@ -6,6 +6,7 @@
 //	calls.go    dispatches syscalls, and handles those about the machine
 //	limits.go   reports unsupported syscalls
 //	linux.go    constants of the kernel
+//	stalls.go   delays goroutines before they lock a mutex
 //	sockets.go  the syscalls about sockets
 //	files.go    the syscalls about open files and mapped memory
 //	paths.go    the syscalls that take paths, and what a program sees outside of the machine's directory
@@ -105,8 +106,7 @@ func beginStep() (wantsStacks bool) {
 		case protocol.Signal:
 			deliver(syscall.Signal(r.Signal().Signal))
 		case protocol.Stall:
-			stall := r.Stall()
-			setStalls(uint64(stall.OneIn), stall.MaxDelay, stall.Seed)
+			setStalls(r.Stall())
 		case protocol.AskStacks:
 			wantsStacks = true
 		}
@@ -154,24 +154,6 @@ func deliver(signal syscall.Signal) {
 }
 
 func exit(status uintptr) { rawSyscall(syscall.SYS_EXIT_GROUP, status) }
-
-// setStalls delays goroutines before they lock a mutex, or stops doing so if oneIn is 0. The seed chooses a quarter of
-// the call sites, so that goroutines at the other sites overtake the delayed ones.
-func setStalls(oneIn uint64, maxDelay time.Duration, seed uint64) {
-	runtime.MachineBeforeLock = nil
-	if oneIn == 0 {
-		return
-	}
-	runtime.MachineBeforeLock = func(place uintptr) {
-		const goldenRatio = 0x9e3779b97f4a7c15 // the multiplier of Fibonacci hashing
-		hash := (uint64(place) ^ seed) * goldenRatio
-		isChosen := hash>>62 == 0 // two bits, so one call site in four
-		if isChosen && runtime.MachineRand()%oneIn == 0 {
-			devices.Report(protocol.Record{Kind: protocol.Stalled})
-			time.Sleep(devices.RandomDuration(maxDelay))
-		}
-	}
-}
 
 // getenv looks up a variable in environ.
 func getenv(key string) (value string, found bool) {

@@ -135,16 +135,23 @@ type StallArgs struct {
 	OneIn    int64 // one lock in OneIn is delayed, and 0 ends the fault
 	MaxDelay time.Duration
 	Seed     uint64 // chooses the call sites that are affected
+	// OnlyUpdates chooses the mutexes that are held during an fsync instead. A supervisor sees no mutexes, and ignores
+	// it.
+	OnlyUpdates bool
 }
 
 // Record encodes the arguments.
 func (x StallArgs) Record() Record {
-	return Record{Kind: Stall, a: x.OneIn, b: int64(x.MaxDelay), c: int64(x.Seed)}
+	r := Record{Kind: Stall, a: x.OneIn, b: int64(x.MaxDelay), c: int64(x.Seed)}
+	if x.OnlyUpdates {
+		r.Data = []byte{1}
+	}
+	return r
 }
 
 // Stall decodes a record of the kind [Stall].
 func (r Record) Stall() StallArgs {
-	return StallArgs{OneIn: r.a, MaxDelay: time.Duration(r.b), Seed: uint64(r.c)}
+	return StallArgs{OneIn: r.a, MaxDelay: time.Duration(r.b), Seed: uint64(r.c), OnlyUpdates: len(r.Data) > 0}
 }
 
 // IncomingArgs are the arguments of [Incoming], which adds a connection to the accept queue of a listener.
