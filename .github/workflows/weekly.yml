@@ -23,7 +23,7 @@ jobs:
       matrix:
         part: [lint, versions, packages, programs, lab, mutants, rates, mutation, variants, manual, kubernetes,
           adapters, databases, etcd, etcd-messages, etcd-models, etcd-bugs, old-etcd, nats, hashicorp, languages, ovsdb,
-          zookeeper, ra, dqlite, race, race-internal, cpython, seeds, soak]
+          zookeeper, ra, dqlite, galera, race, race-internal, cpython, seeds, soak]
     steps:
       - uses: actions/checkout@v7
       - name: Find the newest Go
