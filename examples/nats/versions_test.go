@@ -39,3 +39,11 @@ func TestLostWrites(t *testing.T) {
 func TestSkippedMessage(t *testing.T) {
 	programtest.ExpectFailure(t, oldServer(), "programs/Disks", "Watch Completeness", 20)
 }
+
+// TestCorruptBlock passes only if raftcheck finds https://github.com/nats-io/nats-server/issues/7549: a server with a
+// corrupt block file serves the stream without some acknowledged messages, although the other servers have them.
+func TestCorruptBlock(t *testing.T) {
+	p := server("sync_interval: always")
+	p.DetectsCorruption = true
+	programtest.ExpectFailure(t, p, "programs/Corruption", "Watch Completeness", 8)
+}

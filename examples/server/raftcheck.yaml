@@ -4,6 +4,7 @@ name: server
 command: exec "{{.Dir}}/server" -peers {{.List "%s:7000"}} -me {{.Number}} -http {{.Host}}:8000 -max-log 4000
 election: 2s
 any-clocks: true
+detects-corruption: true
 max-value-size: 65536
 client:
   http:

@@ -17,6 +17,7 @@ import (
 func TestServer(t *testing.T) {
 	programtest.Run(t, programiface.Program{
 		Name: "server", Main: ".", Connect: connect, Decode: decode, AnyClocks: true, MaxValueSize: maxValueSize,
+		DetectsCorruption: true,
 		Args: func(n programiface.Node) []string {
 			me := fmt.Sprint(n.Number)
 			return []string{"-peers", n.List("%s:7000"), "-me", me, "-http", n.Host + ":8000", "-max-log", "4000"}

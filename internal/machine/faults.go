@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"errors"
 	"syscall"
 	"time"
 
@@ -48,6 +49,24 @@ func (m *Machine) Wipe() {
 func (m *Machine) SyncDisk() {
 	defer m.lock()()
 	m.files.disk.SyncAll()
+}
+
+// CopyDisk returns a copy of the machine's files, and the time of its wall clock. It returns an error if the simulated
+// disk has not seen all changes. The machine must not have a running process.
+func (m *Machine) CopyDisk() (d *disk.Disk, now time.Time, err error) {
+	defer m.lock()()
+	if missed := m.files.missedChange; missed != "" {
+		return nil, now, errors.New(missed)
+	}
+	return m.files.disk.Clone(), m.wall(), nil
+}
+
+// ReplaceDisk replaces the machine's files with d, which it then owns. The machine must not have a running process.
+func (m *Machine) ReplaceDisk(d *disk.Disk) {
+	defer m.lock()()
+	m.files.disk = d
+	m.files.missedChange = ""
+	m.files.isStale = true
 }
 
 // Terminate sends SIGTERM.

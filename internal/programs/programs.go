@@ -123,6 +123,7 @@ func (p *Programs) settle() {
 	p.Sim.StopIfFailed()
 	p.Sim.WaitForScenario()
 
+	p.Validator.RetireCorruptServer()
 	p.Sim.BeginSettling("servers")
 	p.Injector.HealMachines()
 	p.Validator.AwaitMembershipChanges()

@@ -33,6 +33,10 @@ func (system) CanOmitFaults() bool { return false }
 func (s system) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *rules.Result {
 	r := runner{setup: s.Setup, config: sc.Configure(config), steps: sc.Program}
 	r.setup.StartsWithOldVersion = sc.StartsOld
+	if sc.CorruptsFiles { // The protocol invariants assume that a server remembers what it has saved.
+		r.setup.CorruptsFiles = true
+		r.setup.Decode = nil
+	}
 	if sc.RunsTwice && s.RunsUnderSupervisor() {
 		return r.runTwice(t)
 	}

@@ -72,6 +72,10 @@ func describeProgram(e rules.ProgramEvidence) []string {
 	if parts := describeOptionalChecks(e); parts != nil {
 		lines = append(lines, strings.Join(parts, "; "))
 	}
+	if e.Corruptions > 0 {
+		lines = append(lines, fmt.Sprintf("a file was corrupted %s; its server exited %s, and returned %s",
+			plural(e.Corruptions, "time"), plural(e.CorruptExits, "time"), plural(e.CorruptAnswers, "value")))
+	}
 	return lines
 }
 

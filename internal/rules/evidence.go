@@ -52,6 +52,11 @@ type ProgramEvidence struct {
 	Admin map[string]int `json:"admin,omitempty"`
 	// Interrupted counts the operations of the administrator during which their server crashed.
 	Interrupted int `json:"interrupted,omitempty"`
+	// Corruptions counts the corrupted files, and CorruptExits those after which the server exited. CorruptAnswers
+	// counts the values that were read back from a server with a corrupt file.
+	Corruptions    int `json:"corruptions,omitempty"`
+	CorruptExits   int `json:"corrupt_exits,omitempty"`
+	CorruptAnswers int `json:"corrupt_answers,omitempty"`
 }
 
 // Plus returns the sum of two runs.
@@ -80,5 +85,8 @@ func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 		DivergedSeeds:      e.DivergedSeeds + other.DivergedSeeds,
 		Admin:              admin,
 		Interrupted:        e.Interrupted + other.Interrupted,
+		Corruptions:        e.Corruptions + other.Corruptions,
+		CorruptExits:       e.CorruptExits + other.CorruptExits,
+		CorruptAnswers:     e.CorruptAnswers + other.CorruptAnswers,
 	}
 }

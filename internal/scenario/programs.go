@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -17,6 +18,8 @@ type Programs interface {
 
 	// Probe heals all faults, and checks that the cluster recovers and keeps the given guarantees.
 	Probe(guarantees []sim.Guarantee)
+	// Corrupt corrupts a file of a server, and checks that the server does not serve wrong data.
+	Corrupt(server int, kind disk.CorruptionKind)
 }
 
 // ProgramServers observes the servers of a program, and changes their versions and the membership.

@@ -106,6 +106,8 @@ type Scenario struct {
 	// [programiface.Program.UpgradeFrom].
 	Program   func(s *sim.Sim, c Programs)
 	StartsOld bool
+	// CorruptsFiles means that Program calls [Programs.Corrupt].
+	CorruptsFiles bool
 	// RunsTwice checks that a Command is deterministic, by running the seed twice.
 	RunsTwice bool
 	// Missing, if not "", names something that the scenario needs but the user's Program does not declare. The scenario

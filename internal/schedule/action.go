@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/raftcheck/raftcheck/internal/combination"
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -134,6 +136,10 @@ func (a Action) validate(system System, replicas int) error {
 		return fmt.Errorf("unknown replica %d, want 0 to %d", a.replicas()[i], replicas-1)
 	}
 
+	if a.Do == Corrupt {
+		return combination.CheckKnown("name", disk.CorruptionKinds, disk.CorruptionKind(a.Name))
+	}
+
 	if a.Do == Combine {
 		return a.Factors.Validate()
 	}
@@ -160,7 +166,7 @@ func (a Action) validateFields(spec actionSpec) error {
 		has, required bool
 	}{
 		{"replica", a.Replica != nil, spec.replica},
-		{"name", a.Name != "", a.Do == Admin},
+		{"name", a.Name != "", a.Do == Admin || a.Do == Corrupt},
 		{"from", a.From != nil, spec.link},
 		{"to", a.To != nil, spec.link},
 		{"groups", a.Groups != nil, spec.groups},

@@ -30,7 +30,8 @@ func (s Schedule) withWorkload(p programiface.Program, scenario string) Schedule
 	}
 
 	names := slices.Sorted(maps.Keys(p.Admin))
-	if len(names) == 0 || r.IntN(4) == 0 {
+	// The administrator may discard the beginning of the log, and a watch could then not ask for a corrupt entry.
+	if len(names) == 0 || scenario == corruption || r.IntN(4) == 0 {
 		return s
 	}
 

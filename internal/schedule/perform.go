@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/combination"
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/services"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -137,6 +138,9 @@ var actionSpecs = map[Kind]actionSpec{
 	FailDisk: {replica: true, count: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.FailDisk(server, a.Count)
 	}).and(onRaft(func(c *cluster.Cluster, a Action, replica int) { c.FailSave(replica, a.Count) }))},
+	Corrupt: {replica: true, waits: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
+		c.Corrupt(server, disk.CorruptionKind(a.Name))
+	})},
 	Forward: {replica: true, duration: true, do: onProgram(func(c scenario.Programs, a Action, server int) {
 		c.SetClock(server, time.Duration(a.For), normalSpeed)
 	})},

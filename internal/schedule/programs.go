@@ -160,6 +160,20 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, "Upgrade", anySize).upgrade(p.Leaves)
 		})
+
+	switch {
+	case !p.DetectsCorruption:
+		missing = "Program.DetectsCorruption"
+	case slices.Max(sizes) < 3:
+		missing = "third server"
+	default:
+		missing = ""
+	}
+	add(corruption, "A server with a corrupt file may stop or recover, but serves no wrong data.", 8, missing,
+		func(seed uint64) Schedule {
+			return newProgramGenerator(p, seed, corruption, multiServer).corruptions()
+		})
+
 	add("Swarm", programClaim, 10, "",
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, "Swarm", anySize).swarm(allowed)
@@ -192,7 +206,7 @@ func newProgramGenerator(p programiface.Program, seed uint64, name string, needs
 	switch name {
 	case "Swarm":
 		sizes = append(sizes, sizes[0], sizes[0])
-	case "CatchUp", "Members": // Their runs are long, and need only one server that the others can spare.
+	case "CatchUp", "Members", corruption: // Their runs are long, and need only one server that the others can spare.
 		smallest := max(0, slices.IndexFunc(sizes, func(n int) bool { return n >= 3 }))
 		sizes = []int{sizes[smallest]}
 	}
@@ -200,7 +214,8 @@ func newProgramGenerator(p programiface.Program, seed uint64, name string, needs
 	g.Replicas = sizes[(seed-1)%uint64(len(sizes))]
 	g.Clients = max(4, 2*g.Replicas)
 	g.Length = g.scaled(20 * time.Second)
-	if p.Generate == nil { // A custom model generates its own data.
+	// A custom model generates its own data, and each corruption is followed by reads of all data.
+	if p.Generate == nil && name != corruption {
 		g.chooseDataSize(p, firstLargeSeed(name))
 	}
 	return g

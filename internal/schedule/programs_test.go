@@ -49,8 +49,21 @@ func TestClocksNeedPermission(t *testing.T) {
 		}
 		for seed := range uint64(50) {
 			s := sc.generate(Program, seed, raftiface.Implementation{})
-			require.False(t, s.hasAction(Forward, Back, Speed, Upgrade, Join, Remove, Destroy, Admin), sc.Name)
+			require.False(t, s.hasAction(Forward, Back, Speed, Upgrade, Join, Remove, Destroy, Admin, Corrupt), sc.Name)
 		}
 	}
-	require.Equal(t, []string{"Clocks", "Members", "Maintenance", "Upgrade"}, lacking)
+	require.Equal(t, []string{"Clocks", "Members", "Maintenance", "Upgrade", "Corruption"}, lacking)
+}
+
+func TestOnlyCorruptionsOfTheSameServerFollowACorruption(t *testing.T) {
+	decode := func(second string) error {
+		_, err := Decode([]byte(`{"schema": "raftcheck/schedule/1", "replicas": 3, "length": "1s", "actions": [
+			{"at": "0s", "do": "corrupt", "replica": 0, "name": "truncate"}, {"at": "0s", `+second+`}]}`), Program)
+		return err
+	}
+	require.NoError(t, decode(`"do": "corrupt", "replica": 0, "name": "flip-any"`))
+	require.ErrorContains(t, decode(`"do": "corrupt", "replica": 0, "name": "flip"`), "flip-value")
+	require.ErrorContains(t, decode(`"do": "corrupt", "replica": "leader", "name": "truncate"`), "got a role")
+	require.ErrorContains(t, decode(`"do": "corrupt", "replica": 1, "name": "truncate"`), "0 has a corrupt file")
+	require.ErrorContains(t, decode(`"do": "probe"`), "0 has a corrupt file")
 }

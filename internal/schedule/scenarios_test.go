@@ -15,7 +15,9 @@ import (
 func TestEveryGenerator(t *testing.T) {
 	generated := map[Kind]bool{}
 	for _, sizes := range [][]int{nil, {1}, {2}, {3}} {
-		program := programiface.Program{Sizes: sizes, UpgradeFrom: "old", AnyClocks: true, Leaves: true}
+		program := programiface.Program{
+			Sizes: sizes, UpgradeFrom: "old", AnyClocks: true, Leaves: true, DetectsCorruption: true,
+		}
 		program.Admin = map[string]func(context.Context, programiface.Node, int64) error{"compact": nil}
 		impls := map[System]raftiface.Implementation{
 			Raft: {Features: everything, Sizes: sizes}, Service: {Sizes: sizes},

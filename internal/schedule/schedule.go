@@ -196,7 +196,7 @@ func (s Schedule) Validate() error {
 		}
 		last = op.At
 	}
-	return nil
+	return s.validateCorruptions()
 }
 
 // String returns the time in the format of package time.

@@ -62,6 +62,7 @@ func (s Schedule) setRun(sc *scenario.Scenario) {
 		sc.Service = func(c *services.Services) { s.run(c.Sim, c) }
 	case Program:
 		sc.StartsOld = s.Upgrades
+		sc.CorruptsFiles = s.hasAction(Corrupt)
 		sc.Program = func(simulator *sim.Sim, c scenario.Programs) {
 			if s.ValueBytes > 0 {
 				c.UseLargeValues(s.ValueBytes)

@@ -101,6 +101,9 @@ type Program struct {
 	// AnyClocks means that the program is correct even if clocks jump or run at different speeds. A program that
 	// reads with leases is not.
 	AnyClocks bool
+	// DetectsCorruption means that a server never serves wrong data after a bit of one of its files has flipped, or a
+	// file was truncated. It may exit, stop answering or recover. Raft itself does not guarantee this.
+	DetectsCorruption bool
 
 	// Options are what a program has in common with a Raft. Timing.Election also sets how long faults last. The
 	// default of WallTimeout is a minute: a server may use half of it in CPU time without a pause, and a whole run ten
@@ -162,6 +165,9 @@ func (p Program) Validate() error {
 		}
 	}
 
+	if p.DetectsCorruption && p.DynamicQuorum {
+		fail("Program.DetectsCorruption needs a majority that restarts on its own; leave it unset with DynamicQuorum")
+	}
 	if p.ReplicationFactor < 0 {
 		fail("Program.ReplicationFactor is %d, want at least 0", p.ReplicationFactor)
 	}

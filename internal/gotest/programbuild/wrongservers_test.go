@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,11 +27,14 @@ import (
 // and $BUG is true if the bug is switched on. So one build has all bugs.
 type edit struct{ file, text, replacement string }
 
-// wrongServers are bugs in examples/server, each with a scenario whose default seeds must find it without a decoder.
-var wrongServers = []struct {
+// A variant is a change of examples/server, with the scenario that tests it.
+type variant struct {
 	bug, scenario string
 	edits         []edit
-}{
+}
+
+// wrongServers are bugs in examples/server, each with a scenario whose default seeds must find it without a decoder.
+var wrongServers = []variant{
 	{"takes only the index of a snapshot", "CatchUp", []edit{
 		{"examples/kv/kv.go", "if m.SnapshotValid {", "$0 if $BUG { s.state.Index = m.SnapshotIndex; return }"},
 	}},
@@ -73,10 +77,10 @@ var wrongServers = []struct {
 	}},
 }
 
-// plantBugs returns the path of an overlay with all wrongServers. The variable BUG chooses one of them.
+// plantBugs returns the path of an overlay with all variants. The variable BUG chooses one of them.
 func plantBugs(t *testing.T) string {
 	sources := map[string]string{}
-	for _, server := range wrongServers {
+	for _, server := range slices.Concat(wrongServers, corruptionVariants) {
 		for _, e := range server.edits {
 			path, err := filepath.Abs(filepath.Join("../../..", e.file))
 			require.NoError(t, err)
@@ -106,7 +110,8 @@ func plantBugs(t *testing.T) string {
 	return overlay
 }
 
-func TestWrongServersFail(t *testing.T) {
+// buildWrongServers returns a function that switches on one of the wrongServers.
+func buildWrongServers(t *testing.T) (withBug func(bug string) programs.Setup) {
 	if !gotest.IsClientProcess() {
 		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+plantBugs(t))
 	}
@@ -125,15 +130,23 @@ func TestWrongServersFail(t *testing.T) {
 		},
 		Options: raftiface.Options{Timing: raftiface.Timing{Election: time.Second}},
 	})
+	return func(bug string) programs.Setup {
+		p := built
+		p.Env = func(programiface.Node) []string { return []string{"BUG=" + bug} }
+		return p
+	}
+}
+
+func TestWrongServersFail(t *testing.T) {
+	withBug := buildWrongServers(t)
+	t.Run("no bug", func(t *testing.T) { require.Nil(t, runScenario(t, withBug(""), "PowerLosses", 1).Failure) })
 
 	for i, server := range wrongServers {
 		t.Run(server.bug, func(t *testing.T) {
 			if i > 0 {
 				testenv.Long(t, "runs up to all default seeds of a scenario")
 			}
-			p := built
-			p.Env = func(programiface.Node) []string { return []string{"BUG=" + server.bug} }
-			requireFoundByDefault(t, p, server.scenario)
+			requireFoundByDefault(t, withBug(server.bug), server.scenario)
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
@@ -12,7 +13,8 @@ import (
 type Injector struct {
 	sim         *sim.Sim
 	cluster     *servers.Cluster
-	pausedUntil time.Duration // the virtual time at which the last pause ends
+	pausedUntil time.Duration     // the virtual time at which the last pause ends
+	corruptions []disk.Corruption // all so far, even those that were undone
 }
 
 // NewInjector returns an injector for a cluster.

@@ -22,6 +22,8 @@ type Setup struct {
 	ClientEnv []string
 	// StartsWithOldVersion means that the servers start with the version [programiface.Program.UpgradeFrom].
 	StartsWithOldVersion bool
+	// CorruptsFiles means that the scenario corrupts files. Decode is then nil.
+	CorruptsFiles bool
 	// IsYAMLTest means that the test is described in YAML. The client process is then the raftcheck command,
 	// which runs under the supervisor. Otherwise it is the user's Go test, rebuilt for the simulation.
 	IsYAMLTest bool
@@ -99,6 +101,11 @@ func (c *Cluster) MemberIDs() []int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.members)
+}
+
+// IntactIDs is like MemberIDs, without a server that may have a corrupt file.
+func (c *Cluster) IntactIDs() []int {
+	return slices.DeleteFunc(c.MemberIDs(), func(i int) bool { return c.Servers[i].Status().IsCorrupt() })
 }
 
 // Members returns the members as the operator knows them, all as voters. The servers' own view is not observable.

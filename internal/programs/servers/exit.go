@@ -29,6 +29,9 @@ func (c *Cluster) handleExit(in *sim.Instance, exit machine.Exit) {
 		in.End()
 	case status.gotSIGTERM:
 		c.KillOrReboot(in)
+	case status.IsCorrupt(): // The scenario decides whether it starts again.
+		s.keepPower()
+		in.End()
 	case exit.DiskFailed:
 		c.KillOrReboot(in)
 		c.restartAfter(RestartDelay(status.QuickExits), in)
@@ -50,7 +53,7 @@ func (c *Cluster) isExitAllowed(in *sim.Instance, exit machine.Exit) bool {
 	switch {
 	case exit.IsForced():
 		return false
-	case exit.DiskFailed: // Even a panic is a valid reaction to a disk error.
+	case exit.DiskFailed || status.IsCorrupt(): // Even a panic is a valid reaction to these faults.
 		return true
 	case status.gotSIGTERM && isOrderly:
 		return true

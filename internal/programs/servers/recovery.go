@@ -53,7 +53,7 @@ func (c *Cluster) recordFailedRecovery(s *Server, exit machine.Exit) {
 	s.recovery.failure = nil
 
 	causedByProgram := isErrorExit(f) || f.Property == rules.NoPanic
-	hasOtherReason := exit.DiskFailed || s.status.gotSIGTERM || s.status.mayExit
+	hasOtherReason := exit.DiskFailed || s.status.gotSIGTERM || s.status.mayExit || s.status.IsCorrupt()
 	isRecovering := s.recovery.cause != "" && c.isStarting(s.status)
 	if !causedByProgram || hasOtherReason || !isRecovering {
 		return

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/programs/logs"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -35,6 +36,8 @@ type Status struct {
 	Args   []string          // of the latest process, without the program name
 	Files  map[string]string // the result of [programiface.Program.Files]
 	Losses []Loss            // the power losses that destroyed data, oldest first
+	// Corruptions are those that the disk may still have, oldest first. A server with any may exit or stop answering.
+	Corruptions []Corruption
 	// QuickExits counts the latest processes in a row that exited by themselves. A process that ran for longer than an
 	// election, or got SIGTERM, begins a new count.
 	QuickExits int
@@ -43,6 +46,7 @@ type Status struct {
 	LostPowerAt  time.Duration // the latest power loss, even if it destroyed nothing
 	AnsweredAt   time.Duration // the call time of the latest operation that the server answered
 	PeerDataAt   time.Duration // when data from another server last arrived
+	SentToPeerAt time.Duration // when the server last sent data to another server
 	ClientDataAt time.Duration // when data from a client last arrived
 	RepliedAt    time.Duration // when the server last sent data to a client
 
@@ -62,6 +66,22 @@ type Status struct {
 type Loss struct {
 	At time.Duration
 	machine.Losses
+}
+
+// A Corruption is an injected change to one of a server's files.
+type Corruption struct {
+	At time.Duration
+	disk.Corruption
+}
+
+// IsCorrupt reports whether the server may have a corrupt file.
+func (s Status) IsCorrupt() bool { return len(s.Corruptions) > 0 }
+
+// SetCorruptions sets [Status.Corruptions].
+func (s *Server) SetCorruptions(corruptions []Corruption) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.status.Corruptions = corruptions
 }
 
 // Name returns the name of the server in reports.

@@ -40,6 +40,8 @@ func (c *Cluster) observeSent(e trace.Event) {
 	c.startupTime.CompareAndSwap(0, int64(e.At-s.status.StartedAt))
 	if e.To == c.ClientNode() {
 		s.status.RepliedAt = e.At
+	} else if e.To != e.From {
+		s.status.SentToPeerAt = e.At
 	}
 }
 

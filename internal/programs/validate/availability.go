@@ -78,11 +78,11 @@ func (v *Validator) AwaitMembershipChanges() {
 func (v *Validator) awaitRecovery(client *workload.Client) {
 	v.sim.RestartAll()
 	v.workload.RecordHealing()
-	if _, unmet := v.awaitWrites(client, v.cluster.MemberIDs()); unmet != "" {
+	if _, unmet := v.awaitWrites(client, v.cluster.IntactIDs()); unmet != "" {
 		v.failLiveness("no server has %s within %v after the faults stopped", unmet, v.timeout())
 	}
 
-	for _, i := range v.cluster.MemberIDs() {
+	for _, i := range v.cluster.IntactIDs() {
 		if !v.allServersAnswer { // Nothing shows when a follower is back, so it gets as long as at the first start.
 			readyAt := v.cluster.Servers[i].Status().StartedAt + v.cluster.FormationTime()
 			v.sim.Sleep(readyAt - v.sim.Now())

@@ -50,7 +50,7 @@ func (v *Validator) retryAdminOperations() (retried bool) {
 func (v *Validator) retryAdminOperation(name string) {
 	began := v.sim.Now()
 	client := v.workload.AdminClient(0)
-	targets := rotation{servers: v.cluster.MemberIDs()}
+	targets := rotation{servers: v.cluster.IntactIDs()}
 	succeeded := client.Retry(2*v.sim.ElectionTimeout(), func() bool {
 		targets.advance()
 		return client.RunAdminOperation(targets.current(), name)

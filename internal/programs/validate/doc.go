@@ -8,6 +8,7 @@
 //	availability.go  the probe: all servers recover, and any majority is available
 //	copies.go        reads keys back, and compares the servers' local copies
 //	watches.go       watches deliver old and new writes
+//	corruption.go    a server with a corrupt file serves no wrong data
 //	coverage.go      each feature that the run has used works at least once
 //	liveness.go      describes a cluster that does not answer, or blames the client
 //	errors.go        quotes the client's errors

@@ -19,7 +19,8 @@ func (v *Validator) ExplainFailure(r *rules.Result) (bug, cause, context rules.E
 		return bug, cause, context
 	}
 
-	cause.Causes = append(v.operator.DescribeChanges(r.FailureTime()), v.describeLosses(r)...)
+	cause.Causes = slices.Concat(
+		v.describeCorruptions(r.FailureTime()), v.operator.DescribeChanges(r.FailureTime()), v.describeLosses(r))
 	if len(lostRenames(r, v.scopeOf(r), v.losses())) > 0 {
 		cause.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
 	}

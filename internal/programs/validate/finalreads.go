@@ -21,7 +21,7 @@ func (v *Validator) readFinalState(client *workload.Client) {
 		return
 	}
 
-	members := v.cluster.MemberIDs()
+	members := v.cluster.IntactIDs()
 	owners := rotation{servers: members}
 	keys := v.workload.Pool.Keys()
 	values := v.loadedValues()

@@ -47,6 +47,8 @@ func (v *Validator) missedTargetState() string {
 		return "no crash hit a server during an operation of the administrator"
 	case changes.Requested > 0 && changes.Joined+changes.Left == 0:
 		return "each membership change was left out, because it would have been unsafe at its time"
+	case v.cluster.Program.CorruptsFiles && !v.corruption.wasTested:
+		return "no corruption made the server exit, or hit a value that the server could then be asked for"
 	case traffic.HasBusyClients && traffic.BusyWrites == 0:
 		return "no write of the busy clients was acknowledged"
 	case cluster.AwaitedProgress && !cluster.SyncedInCatchUp:
@@ -88,6 +90,8 @@ func (v *Validator) describeDecoding(r *rules.Result) []string {
 		return r.Rules.DescribeDecoding()
 	case v.sim.Size() == 1 || !v.cluster.HasFormed():
 		return nil
+	case v.cluster.Program.CorruptsFiles:
+		return []string{"the messages between the servers are not checked in runs that corrupt files"}
 	case v.cluster.Program.IsYAMLTest:
 		return []string{"the messages between the servers were not checked, because that needs a decoder in Go"}
 	}

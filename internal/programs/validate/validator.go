@@ -26,6 +26,7 @@ type Validator struct {
 	divergedServer   *servers.Server       // the server that has violated Equal Copies, or nil
 	evidence         rules.ProgramEvidence // the validator's own counts
 	notes            []string              // hints for the result
+	corruption       corruptionState
 }
 
 // New returns a validator for the given parts of a run.

@@ -36,11 +36,11 @@ func (v *Validator) checkFinalWatches(writer *workload.Client) {
 
 	watcher := v.workload.AddClient(workload.DefaultTimeout)
 	if !v.allServersAnswer {
-		server, position := v.watchUntilMarker(watcher, "any server", v.cluster.MemberIDs(), marker)
+		server, position := v.watchUntilMarker(watcher, "any server", v.cluster.IntactIDs(), marker)
 		v.checkLiveWatch(watcher, writer, server, position+1)
 		return
 	}
-	for _, server := range v.cluster.MemberIDs() {
+	for _, server := range v.cluster.IntactIDs() {
 		_, position := v.watchUntilMarker(watcher, v.cluster.Servers[server].Name(), []int{server}, marker)
 		v.checkLiveWatch(watcher, writer, server, position+1)
 	}

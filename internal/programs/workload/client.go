@@ -23,7 +23,7 @@ type Client struct {
 	isPinned  bool          // The client stays with its server even after an error.
 	isBusy    bool          // see [Workload.StartBusyClients]
 	isProber  bool          // see [Workload.Prober]
-	freshKeys int           // the number of calls of PutFreshKey
+	freshKeys int           // the number of calls of NewFreshKey
 	model     modelState
 
 	inUse atomic.Bool // A background goroutine is using this long-timeout client or admin client.
@@ -119,13 +119,18 @@ func (cl *Client) GetProbeKey(server int) (ok bool) {
 
 const freshKeyPrefix = "once-"
 
-// IsFreshKey reports whether a key comes from [Client.PutFreshKey].
+// IsFreshKey reports whether a key comes from [Client.NewFreshKey].
 func IsFreshKey(key string) bool { return strings.HasPrefix(key, freshKeyPrefix) }
+
+// NewFreshKey returns a key that no client has used. It must be written at most once.
+func (cl *Client) NewFreshKey() string {
+	cl.freshKeys++
+	return fmt.Sprintf("%s%d-%d", freshKeyPrefix, cl.ID, cl.freshKeys)
+}
 
 // PutFreshKey writes a key that is never written again, so that no later write can hide the loss of its value.
 func (cl *Client) PutFreshKey(server int) (key string, ok bool) {
-	cl.freshKeys++
-	key = fmt.Sprintf("%s%d-%d", freshKeyPrefix, cl.ID, cl.freshKeys)
+	key = cl.NewFreshKey()
 	_, ok = cl.DoAt(server, cl.Make(checker.Put, key))
 	return key, ok
 }

@@ -39,6 +39,7 @@ type file struct {
 	Leaves            bool
 	RestartOnExit     bool `yaml:"restart-on-exit"`
 	AnyClocks         bool `yaml:"any-clocks"`
+	DetectsCorruption bool `yaml:"detects-corruption"`
 	DynamicQuorum     bool `yaml:"dynamic-quorum"`
 	WriteBeforeRead   bool `yaml:"write-before-read"`
 	Election          time.Duration
@@ -196,7 +197,8 @@ func (f *file) servers() programiface.Program {
 		Name: cmp.Or(f.Name, filepath.Base(f.dir)), Version: f.Version, Command: shell,
 		Sizes: f.Sizes, ReplicationFactor: f.ReplicationFactor, MaxValueSize: f.MaxValueSize,
 		Joins: f.Joins, Leaves: f.Leaves, RestartOnExit: f.RestartOnExit, AnyClocks: f.AnyClocks,
-		Settings: f.Settings, WriteBeforeRead: f.WriteBeforeRead, DynamicQuorum: f.DynamicQuorum,
+		DetectsCorruption: f.DetectsCorruption,
+		Settings:          f.Settings, WriteBeforeRead: f.WriteBeforeRead, DynamicQuorum: f.DynamicQuorum,
 		Options: raftiface.Options{
 			Timing: raftiface.Timing{Election: f.Election}, WallTimeout: f.WallTimeout, Known: f.Known,
 		},
