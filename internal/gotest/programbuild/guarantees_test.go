@@ -155,6 +155,34 @@ func TestExpectFailure(t *testing.T) {
 	}
 }
 
+func TestSlowWatchesGetPastWritesBeforeReads(t *testing.T) {
+	const batchSize = 10 // the changes that a watch delivers before its time is up
+	connect := func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
+		conn, err := connectToLog(ctx, n)
+		watch := conn.Watch
+		conn.Watch = func(ctx context.Context, from int64, deliver func(programiface.WatchEvent)) error {
+			delivered := 0
+			return watch(ctx, from, func(e programiface.WatchEvent) {
+				if delivered < batchSize {
+					delivered++
+					deliver(e)
+				}
+			})
+		}
+		return conn, err
+	}
+	built := prepare(t, programiface.Program{
+		Name: "log", Main: "./testdata/log", Connect: connect, WriteBeforeRead: true,
+		Options: raftiface.Options{Timing: raftiface.Timing{Election: time.Second}},
+	})
+
+	// The final reads of these keys append more than a batch of barriers to the log.
+	load := func(c *programs.Programs) { c.Load(2*batchSize, 0, time.Second) }
+	r := storeRun{bug: "none", steps: load}.on(t, built)
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	requireFailure(t, storeRun{bug: "loses", steps: load}.on(t, built), rules.LoggedWrites, "the log lacks it")
+}
+
 func TestLogWithoutGet(t *testing.T) {
 	connect := func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		c, err := connectToLog(ctx, n)

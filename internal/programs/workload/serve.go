@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -196,21 +195,20 @@ func (e *executor) invoke(ctx context.Context, conn *programiface.Connection, r 
 	return reply, err
 }
 
-// barrierKeyPrefix begins the keys of [programiface.Program.WriteBeforeRead], which are not in the client history.
+// barrierKeyPrefix begins the keys of [programiface.Program.WriteBeforeRead]. Their writes are not in the client
+// history, so the checker ignores them in watches.
 const barrierKeyPrefix = "barrier-"
 
 // writeBarrier makes the write that precedes a read. Each client has its own key, so that transactions do not
 // conflict, and each value is new, because some databases do not replicate a write that changes nothing.
 func writeBarrier(ctx context.Context, conn *programiface.Connection, r request) error {
-	return conn.Put(ctx, fmt.Sprint(barrierKeyPrefix, r.Client), fmt.Sprintf("%d-%d", r.Client, r.ID))
+	value := fmt.Sprint("b", r.ID) // The letter distinguishes it from the values for which the final watches wait.
+	return conn.Put(ctx, fmt.Sprint(barrierKeyPrefix, r.Client), value)
 }
 
 // invokeWatch forwards the events of a watch until the timeout, which is the normal end of a watch.
 func (e *executor) invokeWatch(ctx context.Context, conn *programiface.Connection, r request) error {
 	err := conn.Watch(ctx, r.Position, func(event programiface.WatchEvent) {
-		if strings.HasPrefix(event.Key, barrierKeyPrefix) {
-			return
-		}
 		event.Value = clients.AbridgeValue(event.Value)
 		e.send(Reply{ID: r.ID, Change: &event})
 	})
