@@ -83,14 +83,14 @@ const (
 	Forward     Kind = "forward"      // moves the wall clock of a Replica forward by For, and resets its speed
 	Back        Kind = "back"         // moves it back by For, and resets its speed
 	Speed       Kind = "speed"        // lets the clocks of a Replica run at Count percent of the true speed
+
+	// StallUpdates is like Stall for the mutexes that a Go program holds during an fsync.
+	StallUpdates Kind = "stall-updates"
 )
 
 // These kinds are for programs, too. The time of the schedule is paused during all of them except Rest. A run
 // that awaits a Replica is not reached if it sees no sync, or if a decoder sees no snapshot.
 const (
-	// StallUpdates is like Stall for the mutexes that a Go program holds during an fsync.
-	StallUpdates Kind = "stall-updates"
-
 	Load       Kind = "load"        // writes Count new keys with values of up to Kilobytes KB, for at most the time For
 	Rest       Kind = "rest"        // lets the busy clients pause until the next Probe
 	AwaitSyncs Kind = "await-syncs" // waits for Count syncs of a Replica, for at most the time For

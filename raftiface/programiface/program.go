@@ -98,8 +98,8 @@ type Program struct {
 	// RestartOnExit means that a server may exit with an error, and starts again as with systemd or Kubernetes.
 	// Otherwise only an error of its disk allows that. A panic without such an error always fails the run.
 	RestartOnExit bool
-	// AnyClocks means that the program is correct even if clocks jump or run at different speeds. A program that
-	// reads with leases is not.
+	// AnyClocks means that the program stays correct and available even if clocks jump or run at different speeds.
+	// That rules out reads with leases, and timeouts on the wall clock.
 	AnyClocks bool
 	// DetectsCorruption means that a server never serves wrong data after a bit of one of its files has flipped, or a
 	// file was truncated. It may exit, stop answering or recover. Raft itself does not guarantee this.

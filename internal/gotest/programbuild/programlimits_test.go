@@ -136,6 +136,20 @@ func TestLongComputationHasNoVerdict(t *testing.T) {
 	}
 }
 
+func TestOutageNamesAClockThatIsStillBehind(t *testing.T) {
+	built := prepare(t, programiface.Program{
+		Name: "store", Main: "./testdata/store", Connect: connectToStore, AnyClocks: true,
+	})
+	r := storeRun{bug: "deadlocks", steps: func(c *programs.Programs) {
+		for _, jump := range []time.Duration{time.Hour, -time.Millisecond, -time.Hour} {
+			c.SetClock(0, jump, 100)
+		}
+		kills(c)
+	}}.on(t, built)
+	requireFailure(t, r, rules.ServiceLiveness, "the wall clock of server 0 was set back by 1h0m0s")
+	require.NotRegexp(t, "set back by (1ms|-)", r.Failure.Causes)
+}
+
 func TestServersThatNeverAnswerAreNamed(t *testing.T) {
 	p := threeServers("one-client-port")
 	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {

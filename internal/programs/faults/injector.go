@@ -15,6 +15,7 @@ type Injector struct {
 	cluster     *servers.Cluster
 	pausedUntil time.Duration     // the virtual time at which the last pause ends
 	corruptions []disk.Corruption // all so far, even those that were undone
+	setbacks    []setback         // oldest first
 }
 
 // NewInjector returns an injector for a cluster.
@@ -38,7 +39,7 @@ func (f *Injector) countOnEffect(server int) {
 }
 
 // HealMachines heals the faults of this package, and restarts the servers that are down, except for the given ones.
-// It waits for pauses to end. A wall clock that has jumped is not set back.
+// It waits for pauses to end. A wall clock that has jumped is not corrected.
 func (f *Injector) HealMachines(keepDown ...int) {
 	if remaining := f.pausedUntil - f.sim.Now(); remaining > 0 {
 		f.sim.Sleep(remaining)

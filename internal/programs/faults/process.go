@@ -66,8 +66,28 @@ func (f *Injector) SetClock(server int, jump time.Duration, percent int) {
 		if jump != 0 || percent != normalSpeedPercent {
 			f.sim.CountFault()
 		}
+		if jump < 0 {
+			f.setbacks = append(f.setbacks, setback{server: server, at: f.sim.Now(), by: -jump})
+		}
 		f.cluster.Servers[server].Machine.SetClock(jump, percent)
 	})
+}
+
+// A setback is a backward jump of a wall clock.
+type setback struct {
+	server int
+	at, by time.Duration
+}
+
+// DescribeSetbacks describes the backward jumps of clocks that may still have delayed a timer at a virtual time.
+func (f *Injector) DescribeSetbacks(at time.Duration) (causes []string) {
+	for _, s := range f.setbacks {
+		if s.at+s.by > at {
+			causes = append(causes, fmt.Sprintf("the wall clock of server %d was set back by %v at %.3fs. A timeout "+
+				"on that clock expires that much later; use the monotonic clock", s.server, s.by, s.at.Seconds()))
+		}
+	}
+	return causes
 }
 
 // DelayLocks delays one lock in n by up to maxDelay, at some places in the code of all running servers.

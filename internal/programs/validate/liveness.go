@@ -33,6 +33,7 @@ func (v *Validator) diagnoseLiveness(format string, args ...any) rules.Failure {
 	f.Causes = append(f.Causes, v.describeDownServers()...)
 
 	since := v.sim.Now() - v.timeout()/2 // Errors early in the wait may still be due to the faults.
+	f.Causes = append(f.Causes, v.faults.DescribeSetbacks(since)...)
 	f.Causes = append(f.Causes, v.describeErrors(since))
 	if sockets := v.describeSockets(since); sockets != "" {
 		f.Causes = append(f.Causes, sockets)
