@@ -13,8 +13,13 @@ init: |
 # As with Debian's systemd unit, a restart first recovers the position of the last committed transaction.
 command: |
   PATH={{quote .Dir}}:$PATH
-  {{if .Restarted}} start=$(galera_recovery --defaults-file=$PWD/my.cnf) || exit
-  {{else if not .Number}} start=--wsrep-new-cluster
+  {{if .Restarted}}
+  if ! start=$(galera_recovery --defaults-file=$PWD/my.cnf 2>/tmp/recovery.log); then
+    grep -v Aborting /tmp/recovery.log >&2 # The last error names the failure, and this one says nothing.
+    exit 1
+  fi
+  {{else if not .Number}}
+  start=--wsrep-new-cluster
   {{end}}
   exec /usr/sbin/mariadbd --defaults-file=$PWD/my.cnf $start
 files:
