@@ -331,11 +331,22 @@ func (m *Machine) forgetConnections() {
 
 // ResetConnections resets all connections of the process to other machines, as a firewall may. It returns their number.
 func (m *Machine) ResetConnections() int {
+	return m.resetExcept(func(*endpoint) bool { return false })
+}
+
+// ResetPeerConnections is like [Machine.ResetConnections], but spares the connections of clients.
+func (m *Machine) ResetPeerConnections() int {
+	return m.resetExcept(func(e *endpoint) bool { return e.peer.isClient() })
+}
+
+func (m *Machine) resetExcept(isSpared func(*endpoint) bool) int {
 	defer m.lock()()
 	if m.instance == nil {
 		return 0
 	}
-	ends := slices.DeleteFunc(m.instance.remoteEndpoints(), func(e *endpoint) bool { return e.peer == nil })
+	ends := slices.DeleteFunc(m.instance.remoteEndpoints(), func(e *endpoint) bool {
+		return e.peer == nil || isSpared(e)
+	})
 	for _, e := range ends {
 		e.post(protocol.ResetArgs{Socket: e.socket}.Record())
 		e.reset()

@@ -127,9 +127,9 @@ func (m *Machine) StallLocks(n int, maxDelay time.Duration, seed uint64) {
 }
 
 // StallUpdates is like [Machine.StallLocks] for the mutexes that the program holds during an fsync.
-func (m *Machine) StallUpdates(n int, maxDelay time.Duration, seed uint64) {
+func (m *Machine) StallUpdates(n int, maxDelay time.Duration) {
 	defer m.lock()()
-	m.post(protocol.StallArgs{OneIn: int64(n), MaxDelay: maxDelay, Seed: seed, OnlyUpdates: true}.Record())
+	m.post(protocol.StallArgs{OneIn: int64(n), MaxDelay: maxDelay, OnlyUpdates: true}.Record())
 }
 
 // SetClock moves the wall clock, and sets the speed of both clocks in percent.

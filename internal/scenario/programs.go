@@ -78,6 +78,9 @@ const Minorities sim.Guarantee = "minorities"
 // while other connections and new ones work.
 const Reconnects sim.Guarantee = "reconnects"
 
+// Retries is the guarantee that a write takes effect only once if a server forwards it, and loses the reply (§8).
+const Retries sim.Guarantee = "retries"
+
 // ProgramGuarantees are those that the probe of a program can check. For [sim.Spare], servers that are down or
 // disconnected count as victims too.
-var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities, Reconnects}
+var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities, Reconnects, Retries}

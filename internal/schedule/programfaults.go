@@ -90,7 +90,7 @@ func (g *generator) killDuringStall(at Moment) Moment {
 		g.addOn(at, Kill, server)
 	}
 	g.add(at, Action{Do: Stall, Count: 1})
-	return g.add(g.restartAll(at), Action{Do: Probe}) // The probe ends the clients' rest.
+	return g.restartAll(at)
 }
 
 // shutdown sends SIGTERM to some servers, which tests their graceful shutdown.

@@ -26,6 +26,7 @@ type family struct {
 	name          string
 	claim         string  // what a passing run shows
 	faults        []fault // repeated according to their weights
+	exclusive     []fault // These pause the clients until the next probe, so they never overlap with other faults.
 	needsPeers    bool    // The faults have no effect on a single server.
 	skewsClocks   bool    // The program must declare AnyClocks.
 	endsProcesses bool    // The faults terminate servers, and are sometimes combined with lock delays.
@@ -43,8 +44,10 @@ const (
 	maxPreloadKeys = 3099
 )
 
+const noFaults = "NoFaults"
+
 var families = []family{
-	{name: "NoFaults", claim: "Concurrent operations take effect one after the other."},
+	{name: noFaults, claim: "Concurrent operations take effect one after the other."},
 	{
 		name: "Partitions", claim: "A server that is cut off does not answer with old data.", needsPeers: true,
 		faults: []fault{
@@ -54,7 +57,7 @@ var families = []family{
 	},
 	{
 		name: "Network", claim: "Late packets and reset or silent connections do no harm.", needsPeers: true,
-		guarantees: []sim.Guarantee{scenario.Reconnects},
+		guarantees: []sim.Guarantee{scenario.Retries, scenario.Reconnects},
 		faults: []fault{
 			(*generator).changeNetwork, (*generator).swizzle, (*generator).reset,
 		},
@@ -67,7 +70,8 @@ var families = []family{
 	},
 	{
 		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.", endsProcesses: true,
-		faults: []fault{(*generator).kill, (*generator).kill, (*generator).shutdown, (*generator).killDuringStall},
+		faults:    []fault{(*generator).kill, (*generator).kill, (*generator).shutdown},
+		exclusive: []fault{(*generator).killDuringStall},
 	},
 	{
 		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,
@@ -96,7 +100,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 	add := func(name, claim string, seeds int, missing string, generate func(seed uint64) Schedule) {
 		all = append(all, randomScenario{scenario.Scenario{
 			Name: name, Claim: claim, Paper: "§8, Jepsen", Replicas: slices.Max(sizes), Seeds: seeds, Missing: missing,
-			RunsTwice: name == families[0].name,
+			RunsTwice: name == noFaults,
 		}, Program, func(_ System, seed uint64, _ raftiface.Implementation) Schedule {
 			return generate(seed).withWorkload(p, name)
 		}})
@@ -119,7 +123,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		}
 		add(f.name, f.claim, seeds, missing, func(seed uint64) Schedule {
 			g := newProgramGenerator(p, seed, f.name, f.needsPeers)
-			return g.sequentialFaults(g.sometimesStalled(f), f.guarantees...)
+			return g.sequentialFaults(slices.Concat(g.sometimesStalled(f), f.exclusive), f.guarantees...)
 		})
 	}
 

@@ -66,6 +66,9 @@ func (s Schedule) performActions(c runningSystem) {
 		sleepUntil(c.Sim, waited+a.At)
 		began := c.Now()
 		a.perform(c)
+		if s.Burst > 0 && a.Do == Pause { // No action marks the end of a pause.
+			c.runner.(scenario.Programs).BurstAround(c.Now() + time.Duration(a.For))
+		}
 
 		switch {
 		case actionSpecs[a.Do].waits:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -40,8 +41,17 @@ func (f *Injector) Upgrade(server int) {
 
 // ResetConnections resets all TCP connections of a server.
 func (f *Injector) ResetConnections(server int) {
-	f.injectIfUp(server, "reset", fmt.Sprintf("reset the connections of server %d", server), func(*sim.Instance) {
-		connections := f.cluster.Servers[server].Machine.ResetConnections()
+	f.reset(server, "connections", (*machine.Machine).ResetConnections)
+}
+
+// ResetPeerConnections resets the TCP connections between a server and the other servers.
+func (f *Injector) ResetPeerConnections(server int) {
+	f.reset(server, "peer connections", (*machine.Machine).ResetPeerConnections)
+}
+
+func (f *Injector) reset(server int, what string, reset func(*machine.Machine) (connections int)) {
+	f.injectIfUp(server, "reset", fmt.Sprintf("reset the %s of server %d", what, server), func(*sim.Instance) {
+		connections := reset(f.cluster.Servers[server].Machine)
 		if connections > 0 {
 			f.sim.CountFault()
 		}
@@ -111,11 +121,16 @@ func (f *Injector) DelayLocks(n int, maxDelay time.Duration) {
 
 // DelayUpdates is like [Injector.DelayLocks], which also heals it, but aims at the locks of persistent state.
 func (f *Injector) DelayUpdates(n int, maxDelay time.Duration) {
+	if f.cluster.Program.RunsUnderSupervisor() { // A supervisor sees no mutexes.
+		f.DelayLocks(n, maxDelay)
+		return
+	}
+
 	text := fmt.Sprintf("one lock of persistent state in %d stalls for up to %v", n, maxDelay)
 	f.sim.Inject("stall", nil, text, func() {
 		for i, s := range f.cluster.Servers {
 			f.countOnEffect(i)
-			s.Machine.StallUpdates(n, maxDelay, f.sim.Seed()^uint64(f.sim.Now()))
+			s.Machine.StallUpdates(n, maxDelay)
 		}
 	})
 }

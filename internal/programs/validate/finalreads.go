@@ -1,6 +1,8 @@
 package validate
 
 import (
+	"slices"
+
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 )
@@ -25,7 +27,8 @@ func (v *Validator) readFinalState(client *workload.Client) {
 	owners := rotation{servers: members}
 	keys := v.workload.Pool.Keys()
 	values := v.loadedValues()
-	hasCopies := v.isFullyReplicated() && !client.GetLocal(members[0], workload.ProbeKey).Unsupported
+	sharedKeys := len(slices.DeleteFunc(slices.Clone(keys), workload.IsFreshKey))
+	hasCopies := v.canReadCopy(client, members[0])
 
 	var reads []keyRead
 	for _, key := range keys {
@@ -46,7 +49,7 @@ func (v *Validator) readFinalState(client *workload.Client) {
 				}
 			}
 		case !workload.IsFreshKey(key):
-			isSampled := client.Rand.IntN(len(keys)-len(values)) < sampledSharedKeys
+			isSampled := client.Rand.IntN(sharedKeys) < sampledSharedKeys
 			if !hasCopies || isSampled {
 				read.getAt = members
 			}
@@ -54,6 +57,15 @@ func (v *Validator) readFinalState(client *workload.Client) {
 		reads = append(reads, read)
 	}
 	v.readBack(client, reads)
+}
+
+// canReadCopy reports whether a server has a copy of all keys, and answers GetLocal.
+func (v *Validator) canReadCopy(client *workload.Client, server int) bool {
+	if !v.isFullyReplicated() {
+		return false
+	}
+	local := client.GetLocal(server, workload.ProbeKey)
+	return !local.Unsupported && !local.Failed
 }
 
 // confirmLocally reports whether a server's local copy has the acknowledged value of a fresh key. That is the only

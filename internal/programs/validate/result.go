@@ -66,6 +66,12 @@ func (v *Validator) hints(r *rules.Result) []string {
 	if v.cluster.Stats().RestartedOnExit {
 		hints = append(hints, "a server exited by itself and was restarted, which Program.RestartOnExit allows")
 	}
+	if v.cluster.Program.DynamicQuorum {
+		hints = append(hints, "Program.DynamicQuorum is set, so a majority had to serve alone only after recovery")
+	}
+	if v.cluster.Program.WriteBeforeRead {
+		hints = append(hints, "Program.WriteBeforeRead is set, so reads without such a write were not checked")
+	}
 	hints = append(hints, v.describeDecoding(r)...)
 	if v.operator.Stats().Skipped > 0 {
 		hints = append(hints, "a membership change was left out, because it would have been unsafe at its time")

@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
@@ -111,8 +112,6 @@ func (c commandLine) run(ctx context.Context, v templateData) (response, error) 
 const (
 	// maxCommandSize is Linux's limit for one argument, MAX_ARG_STRLEN, less some room for the key and the addresses.
 	maxCommandSize = 128<<10 - 2<<10
-	// defaultValueSize is the default of [programiface.Program.MaxValueSize].
-	defaultValueSize = 1_000_000
 )
 
 // limitValueSize lowers the default of MaxValueSize until the values fit into the command lines. It returns an error
@@ -120,7 +119,7 @@ const (
 func (f *file) limitValueSize(p *programiface.Program) error {
 	for _, name := range slices.Sorted(maps.Keys(f.Client.CLI)) {
 		command := f.Client.CLI[name]
-		wanted := cmp.Or(p.MaxValueSize, defaultValueSize)
+		wanted := cmp.Or(p.MaxValueSize, clients.MaxValueSize)
 		size := wanted
 		for size > 0 && !f.fits(command, size) {
 			size /= 2

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
@@ -36,7 +37,7 @@ func TestPatternsOfACommandLine(t *testing.T) {
 `, `it's "$HOME"`)
 	ctx := t.Context()
 
-	large := strings.Repeat("a", defaultValueSize)
+	large := strings.Repeat("a", clients.MaxValueSize)
 	require.NoError(t, conn.Put(ctx, "k", large))
 	for key, want := range map[string]string{"k": large, "missing": ""} {
 		got, err := conn.Get(ctx, key)
