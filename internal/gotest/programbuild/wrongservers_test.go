@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -75,7 +77,31 @@ var wrongServers = []variant{
 				p.failedAt = time.Now()
 			}()`},
 	}},
+	{"merges a snapshot into its state", "CatchUp", []edit{
+		{"examples/kv/kv.go", "var restored state", "$0; if $BUG { restored = s.state }"},
+	}},
+	{"saves entries 20 ms after it acknowledges them", "PowerLosses", []edit{
+		{"raft/appendentries.go", "package raft\n", "$0import \"time\"\n"},
+		{"raft/appendentries.go", "if r.log.merge(args.PrevLogIndex, args.Entries) {", `
+			if isNew := r.log.merge(args.PrevLogIndex, args.Entries); isNew && $BUG {
+				time.AfterFunc(20*time.Millisecond, func() { r.mu.Lock(); defer r.mu.Unlock(); r.persist() })
+			} else if isNew {`},
+	}},
+	{"executes a repeated put again", "Network", []edit{
+		{"examples/kv/kv.go", "if known && op.Number <= last.Op.Number", `$0 && !($BUG && op.Kind == "put")`},
+	}},
+	{"reads its local state whenever it is an idle leader", "Restarts", []edit{
+		{"examples/kv/kv.go", "index, _, isLeader := s.raft.Start(*op)", `
+			if _, leads := s.raft.GetState(); $BUG && leads && op.Kind == "get" && len(s.waiting) == 0 {
+				*reply = Reply{OK: true, Value: s.state.Data[op.Key]}
+				s.mu.Unlock()
+				return
+			}
+			$0`},
+	}},
 }
+
+var packageClause = regexp.MustCompile(`(?m)^package \w+\n`)
 
 // plantBugs returns the path of an overlay with all variants. The variable BUG chooses one of them.
 func plantBugs(t *testing.T) string {
@@ -87,7 +113,7 @@ func plantBugs(t *testing.T) string {
 			if sources[path] == "" {
 				source, err := os.ReadFile(path)
 				require.NoError(t, err)
-				sources[path] = strings.Replace(string(source), "\nimport ", "\nimport env \"os\"; import ", 1) +
+				sources[path] = packageClause.ReplaceAllString(string(source), "${0}import env \"os\"\n") +
 					"var _ = env.Getenv\n"
 			}
 
@@ -124,7 +150,10 @@ func buildWrongServers(t *testing.T) (withBug func(bug string) programs.Setup) {
 		Connect: func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 			own, _ := connectToQuorum(ctx, n)
 			conn, err := connectToStore(ctx, programiface.Node{Host: n.Host + "/keys"})
-			conn.Delete = nil
+			conn.Delete = func(ctx context.Context, key string) error {
+				_, err := send(ctx, http.MethodDelete, n.Host+"/keys/"+key, "")
+				return err
+			}
 			conn.GetLocal = own.GetLocal
 			return conn, err
 		},
@@ -151,6 +180,9 @@ func TestWrongServersFail(t *testing.T) {
 	}
 }
 
+// symptoms are the properties that a wrong server can violate without a decoder.
+var symptoms = []rules.Property{rules.Linearizability, rules.EqualCopies, rules.ServiceLiveness}
+
 // requireFoundByDefault requires that one of the default seeds of a scenario shows wrong data or an outage.
 func requireFoundByDefault(t *testing.T, p programs.Setup, name string) {
 	sc, err := scenario.Suite{Scenarios: schedule.ForProgram(p.Program)}.Find(name, "")
@@ -159,8 +191,7 @@ func requireFoundByDefault(t *testing.T, p programs.Setup, name string) {
 	for seed := uint64(1); seed <= uint64(sc.Seeds); seed++ {
 		if f := runScenario(t, p, name, seed).Failure; f != nil {
 			t.Logf("seed %d: %s: %s", seed, f.Property, f.Facts()[0])
-			want := []rules.Property{rules.Linearizability, rules.EqualCopies, rules.ServiceLiveness}
-			require.Contains(t, want, f.Property, f)
+			require.Contains(t, symptoms, f.Property, f)
 			return
 		}
 	}
