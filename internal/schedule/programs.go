@@ -170,6 +170,8 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		missing = "Program.DetectsCorruption"
 	case slices.Max(sizes) < 3:
 		missing = "third server"
+	case p.ReplicationFactor != 0 && p.ReplicationFactor < 3:
+		missing = "third copy of each key"
 	default:
 		missing = ""
 	}

@@ -55,6 +55,14 @@ func TestClocksNeedPermission(t *testing.T) {
 	require.Equal(t, []string{"Clocks", "Members", "Maintenance", "Upgrade", "Corruption"}, lacking)
 }
 
+func TestCorruptionNeedsACopyToSpare(t *testing.T) {
+	for copies, isSkipped := range []bool{0: false, 1: true, 2: true, 3: false} {
+		all := programGenerators(programiface.Program{DetectsCorruption: true, ReplicationFactor: copies})
+		i := slices.IndexFunc(all, func(sc randomScenario) bool { return sc.Name == corruption })
+		require.Equal(t, isSkipped, all[i].Missing != "", "ReplicationFactor %d", copies)
+	}
+}
+
 func TestOnlyCorruptionsOfTheSameServerFollowACorruption(t *testing.T) {
 	decode := func(second string) error {
 		_, err := Decode([]byte(`{"schema": "raftcheck/schedule/1", "replicas": 3, "length": "1s", "actions": [
