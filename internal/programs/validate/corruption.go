@@ -167,13 +167,15 @@ func (v *Validator) startVictim(victim int) {
 // examineVictim asks the victim for all data, first as a follower and then as the leader, and records the evidence.
 func (v *Validator) examineVictim(victim int, c disk.Corruption) {
 	answers := v.askVictim(victim, c.Key)
-	hasExited := !v.sim.IsUp(victim)
-	if hasExited {
-		v.evidence.CorruptExits++
-	} else {
+	if v.sim.IsUp(victim) {
 		v.promote(victim)
 		answers += v.askVictim(victim, c.Key)
 		v.sim.Separate(nil)
+	}
+
+	hasExited := !v.sim.IsUp(victim) // It may have read the corrupt data only as the leader.
+	if hasExited {
+		v.evidence.CorruptExits++
 	}
 	v.evidence.Corruptions++
 	v.evidence.CorruptAnswers += answers
