@@ -33,6 +33,9 @@ func TestFailuresPerCPUMinute(t *testing.T) {
 				r := runScenario(t, withBug(server.bug), server.scenario, *yieldFrom+i)
 				require.Positive(t, r.CPUTime)
 				failed := r.Failure != nil && slices.Contains(symptoms, r.Failure.Property)
+				if r.Failure != nil && !failed {
+					t.Logf("seed %d counts as a miss, but ended with %s", *yieldFrom+i, r.Failure.Property)
+				}
 				own.add(failed, r.CPUTime)
 				total.add(failed, r.CPUTime)
 			}
