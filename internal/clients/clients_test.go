@@ -42,6 +42,14 @@ var allWrites = []checker.Kind{checker.Put, checker.Append, checker.CompareAndSe
 
 // run lets three clients use a store during the steps. One more makes the last reads.
 func run(t *testing.T, port *store, habits Behavior, keys *Keys, steps func(s *sim.Sim)) *rules.Result {
+	return runPool(t, port, habits, func(p *Pool) {
+		p.Start(3, keys)
+		steps(p.sim)
+	})
+}
+
+// runPool is like run, but the steps start the clients.
+func runPool(t *testing.T, port *store, behavior Behavior, steps func(*Pool)) *rules.Result {
 	var pool *Pool
 	port.state = map[string]checker.State{}
 	newClient := func() *Client {
@@ -55,9 +63,9 @@ func run(t *testing.T, port *store, habits Behavior, keys *Keys, steps func(s *s
 		Settle:  func() { pool.Stop()(); newClient().ReadAll(AnyServer, time.Second) },
 		History: func() checker.History { return pool.Recorder.History() },
 	})
-	habits.TestsState = true
-	pool = NewPool(s, habits, newClient)
-	return s.Run(t, func() { pool.Start(3, keys); steps(s) })
+	behavior.TestsState = true
+	pool = NewPool(s, behavior, newClient)
+	return s.Run(t, func() { steps(pool) })
 }
 
 func seconds(s *sim.Sim) { s.Sleep(3 * time.Second) }

@@ -141,6 +141,7 @@ int main(int count, char **given) {
 	ON("read") read(open("log", O_RDONLY), text, 3), puts(text);
 	ON("spin") spin(args[2]), SHOW(nanoseconds(CLOCK_MONOTONIC));
 	ON("compute") compute(), SHOW(nanoseconds(CLOCK_MONOTONIC));
+	ON("busy-child") CHILD(for (int i = 0; i < 5; i++) compute(); pause()), sleep(60);
 	ON("wall") await_wall(args[2]);
 	ON("times") show_times();
 	ON("report") report(args[2], args[3]);
