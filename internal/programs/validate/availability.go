@@ -40,9 +40,6 @@ func (v *Validator) Probe(guarantees []sim.Guarantee) {
 		v.sim.TimeRecovery("each server was back", nil, v.cluster.RecoveryTime(), func() { v.awaitRecovery(client) })
 		v.operator.FinishChanges()
 		v.checkRecentKeys(client)
-		if v.allServersAnswer { // All servers have recovered without the features that they have missed so far.
-			v.cluster.Machines.DismissOptionalLimits()
-		}
 		v.workload.ResumeClients()
 
 		if slices.Contains(guarantees, scenario.Minorities) {
