@@ -2,6 +2,7 @@ package validate
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
@@ -36,7 +37,11 @@ func (v *Validator) loseReply(client *workload.Client, forwarder, other int) {
 	for _, peer := range peers {
 		v.sim.HoldLink(peer, forwarder)
 	}
-	wait := v.sim.InBackground(func() { writer.DoAt(forwarder, write) })
+	var hasReturned atomic.Bool
+	wait := v.sim.InBackground(func() {
+		writer.DoAt(forwarder, write)
+		hasReturned.Store(true)
+	})
 
 	const commitsPerElection = 20
 	client.Sleep(v.cluster.Election / commitsPerElection)
@@ -47,12 +52,13 @@ func (v *Validator) loseReply(client *workload.Client, forwarder, other int) {
 	}
 
 	v.faults.ResetPeerConnections(forwarder)
+	wasPending := !hasReturned.Load()
 	for _, peer := range peers {
 		v.sim.ReleaseLink(peer, forwarder)
 	}
 	wait()
 
-	if isOverwritten { // The final reads include the key.
+	if isOverwritten && wasPending { // The final reads include the key.
 		v.sim.CountGuarantee(scenario.Retries)
 	}
 }
