@@ -41,8 +41,8 @@ func (s *Sim) transferProgress(begin time.Duration) (at time.Duration) {
 
 		bytes := max(0, s.SnapshotSize(last.from)-s.SnapshotPadding())
 		isChunk := last.size < (bytes+int(s.sizes.ballast.Load()))/2
-		if !last.isDecoded { // It may be a heartbeat, so the receiver must at least have an older snapshot.
-			isChunk = last.size < bytes/2 && s.SnapshotSize(n.number) < s.SnapshotSize(last.from)
+		if !last.isDecoded { // It may be a heartbeat, so the receiver must at least have another snapshot.
+			isChunk = last.size < bytes/2 && s.SnapshotSize(n.number) != s.SnapshotSize(last.from)
 		}
 		if isChunk {
 			at = max(at, min(last.at, begin+MaxTransferTime(bytes)))
