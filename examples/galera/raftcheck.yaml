@@ -1,5 +1,8 @@
 # MariaDB with Galera replicates each transaction to all servers, and any of them accepts writes.
 #   apt-get install mariadb-server galera-4 rsync iproute2 procps lsof
+#
+# This file is for NoFaults, Partitions and PowerLosses. Other scenarios may shut down all servers, after which Galera
+# needs an operator to bootstrap it again.
 name: MariaDB Galera
 joins: true
 sizes: [3]
