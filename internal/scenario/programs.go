@@ -79,6 +79,7 @@ const Minorities sim.Guarantee = "minorities"
 const Reconnects sim.Guarantee = "reconnects"
 
 // Retries is the guarantee that a write takes effect only once if a server forwards it, and loses the reply (§8).
+// Likewise, the late reply to a forwarded read must not answer a newer read.
 const Retries sim.Guarantee = "retries"
 
 // ProgramGuarantees are those that the probe of a program can check. For [sim.Spare], servers that are down or

@@ -90,6 +90,20 @@ var wrongServers = []variant{
 	{"executes a repeated put again", "Network", []edit{
 		{"examples/kv/kv.go", "if known && op.Number <= last.Op.Number", `$0 && !($BUG && op.Kind == "put")`},
 	}},
+	{"executes a repeated delete again", "Network", []edit{
+		{"examples/kv/kv.go", "if known && op.Number <= last.Op.Number", `$0 && !($BUG && op.Kind == "delete")`},
+	}},
+	{"lets a read join one in flight", "Network", []edit{
+		{"examples/server/api.go", "type api struct {", "$0 reads sync.Map"},
+		{"examples/server/api.go", "value, err := a.execute(ctx, op)", `
+			run := func() (string, error) { return a.execute(ctx, op) }
+			if $BUG && op.Kind == "get" {
+				shared, joined := a.reads.LoadOrStore(op.Key, sync.OnceValues(run))
+				if !joined { defer a.reads.Delete(op.Key) }
+				run = shared.(func() (string, error))
+			}
+			value, err := run()`},
+	}},
 	{"reads its local state whenever it is an idle leader", "Restarts", []edit{
 		{"examples/kv/kv.go", "index, _, isLeader := s.raft.Start(*op)", `
 			if _, leads := s.raft.GetState(); $BUG && leads && op.Kind == "get" && len(s.waiting) == 0 {

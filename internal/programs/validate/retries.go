@@ -9,9 +9,31 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
-// checkRetries checks [scenario.Retries] at two servers, of which at least one is a follower. It only produces a
-// history in which a repeated write would show, and leaves the verdict to the linearizability check.
+// The probes in this file hold the replies to requests that a server has forwarded. They only produce a history in
+// which a mistake would show, and leave the verdict to the linearizability check.
+
+// commitsPerElection is how many commits in a row are assumed to fit into the time of an election.
+const commitsPerElection = 20
+
+// checkRetries checks [scenario.Retries].
 func (v *Validator) checkRetries(client *workload.Client) {
+	v.atForwarders(client, func(forwarder, other int) { v.overlapReads(client, forwarder, other) })
+
+	for _, kind := range []checker.Kind{checker.Put, checker.Delete} {
+		if !client.Has(kind) {
+			continue
+		}
+		v.atForwarders(client, func(forwarder, other int) {
+			mayRetry := v.loseReply(client, kind, forwarder, other)
+			if mayRetry {
+				v.sim.CountGuarantee(scenario.Retries)
+			}
+		})
+	}
+}
+
+// atForwarders runs a probe at two servers, of which at least one is a follower.
+func (v *Validator) atForwarders(client *workload.Client, probe func(forwarder, other int)) {
 	members := v.cluster.MemberIDs()
 	if v.cluster.FaultTolerance() <= 0 || !client.Has(checker.Get) || !client.Has(checker.Put) {
 		return
@@ -20,45 +42,73 @@ func (v *Validator) checkRetries(client *workload.Client) {
 	order := v.sim.Rand.Perm(len(members))
 	for i := range 2 {
 		v.awaitFullQuorum(client)
-		v.loseReply(client, members[order[i]], members[order[i+1]])
+		probe(members[order[i]], members[order[i+1]])
 		v.awaitRecovery(client)
 	}
 }
 
-// loseReply writes at a server that does not hear its peers, and reads and overwrites the value at another. Then it
-// resets the first server's connections, so that it may forward the write again.
-func (v *Validator) loseReply(client *workload.Client, forwarder, other int) {
+// holdReplies holds all packets from the other servers to one server.
+func (v *Validator) holdReplies(server int) (release func()) {
+	peers := v.sim.Others(server)
+	for _, peer := range peers {
+		v.sim.HoldLink(peer, server)
+	}
+	return func() {
+		for _, peer := range peers {
+			v.sim.ReleaseLink(peer, server)
+		}
+	}
+}
+
+// loseReply writes at a server that does not hear its peers, and reads and overwrites the result at another. Then
+// it resets the first server's connections, so that it may forward the write again. The final reads include the key.
+func (v *Validator) loseReply(client *workload.Client, kind checker.Kind, forwarder, other int) (mayRetry bool) {
 	writer := v.workload.AddClient(v.cluster.Election)
 	key := fmt.Sprint("retried-", writer.ID)
-	write := writer.Make(checker.Put, key)
-	writer.PutProbeKey(forwarder) // The connections must exist before their replies are held.
+	// The connections must exist before their replies are held, and a delete needs a value to remove.
+	_, exists := writer.DoAt(forwarder, writer.Make(checker.Put, key))
+	write := writer.Make(kind, key)
 
-	peers := v.sim.Others(forwarder)
-	for _, peer := range peers {
-		v.sim.HoldLink(peer, forwarder)
-	}
+	release := v.holdReplies(forwarder)
 	var hasReturned atomic.Bool
 	wait := v.sim.InBackground(func() {
 		writer.DoAt(forwarder, write)
 		hasReturned.Store(true)
 	})
 
-	const commitsPerElection = 20
 	client.Sleep(v.cluster.Election / commitsPerElection)
 	seen, ok := v.workload.ShortTimeoutClient().GetFrom(other, key)
 	isOverwritten := false
-	if ok && seen.Value == write.Value {
+	if exists && ok && seen.Value == write.Value {
 		_, isOverwritten = client.DoAt(other, client.Make(checker.Put, key))
 	}
 
 	v.faults.ResetPeerConnections(forwarder)
 	wasPending := !hasReturned.Load()
-	for _, peer := range peers {
-		v.sim.ReleaseLink(peer, forwarder)
-	}
+	release()
 	wait()
+	return isOverwritten && wasPending
+}
 
-	if isOverwritten && wasPending { // The final reads include the key.
-		v.sim.CountGuarantee(scenario.Retries)
-	}
+// overlapReads starts two reads at a server that does not hear its peers, and writes the key at another server in
+// between. The second read is stale if it shares the result or the read index of the first.
+func (v *Validator) overlapReads(client *workload.Client, forwarder, other int) {
+	first := v.workload.AddClient(v.cluster.Election)
+	second := v.workload.AddClient(v.cluster.Election)
+	key := fmt.Sprint("overlapped-", first.ID)
+	first.GetProbeKey(forwarder) // The connections must exist before their replies are held.
+	second.GetProbeKey(forwarder)
+
+	release := v.holdReplies(forwarder)
+	waitForFirst := v.sim.InBackground(func() { first.GetFrom(forwarder, key) })
+	client.Sleep(v.cluster.Election / commitsPerElection)
+
+	writer := v.workload.ShortTimeoutClient()
+	writer.DoAt(other, writer.Make(checker.Put, key))
+	waitForSecond := v.sim.InBackground(func() { second.GetFrom(forwarder, key) })
+	client.Sleep(v.cluster.Election / commitsPerElection)
+
+	release()
+	waitForFirst()
+	waitForSecond()
 }
