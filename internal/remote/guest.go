@@ -151,7 +151,7 @@ func logf(format string, args ...any) { fmt.Fprintln(os.Stderr, fmt.Sprintf(form
 
 // beforeLock returns the function that the runtime calls before a goroutine locks a mutex. It delays the same kinds of
 // locks as [bubble.DelayLocks]. All goroutines that come to a line in one millisecond wait together, or none does.
-func (g *guest) beforeLock() func(uintptr) {
+func (g *guest) beforeLock() func(uintptr, *int32) {
 	seed := rand.Uint64()
 	isDeciding := false // prevents recursion; it needs no lock, because the process has one thread
 	decide := bubble.LockHook(func(at bubble.LockPlace, again bool) bool {
@@ -165,7 +165,7 @@ func (g *guest) beforeLock() func(uintptr) {
 	})
 
 	callers := map[uintptr]hooks.Callers{} // caches the stack of each call site
-	return func(place uintptr) {
+	return func(place uintptr, _ *int32) {
 		if g.stallsOneIn == 0 || isDeciding { // The decision locks mutexes, too.
 			return
 		}
