@@ -86,7 +86,8 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 			"Program.ReplicationFactor is 1, so at most 0 of 3 servers were away while the others had to serve")
 	})
 	t.Run("a server only forwards after its restart", func(t *testing.T) {
-		requireFailure(t, run(t, "leaves", 0, "Restarts"), rules.ServiceLiveness,
+		requireFailure(t, run(t, "leaves", 0, "Restarts"), rules.EqualCopies, "copy of server 2")
+		requireFailure(t, run(t, "leaves", 0, "PowerLosses"), rules.ServiceLiveness,
 			`while the servers \[[01]\] were away`)
 	})
 	t.Run("most writes are refused", func(t *testing.T) {
