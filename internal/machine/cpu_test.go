@@ -11,7 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 )
 
-// Nobody waits for a child that dies with its PID namespace, so wait4 may miss its CPU time.
+// The kernel reaps a child that dies with its PID namespace, so wait4 may miss its CPU time.
 func TestCPUTimeIncludesSupervisedChildren(t *testing.T) {
 	path := compileNative(t, "simulated.c")
 	endings := map[string]func(b *bench){

@@ -205,7 +205,7 @@ func cpuTimeOf(usage *unix.Rusage) time.Duration {
 // close kills the process, and frees its memory. The data of its records are then no longer valid.
 func (p *osProcess) close() {
 	if p.pid > 0 {
-		if p.isSupervisor { // Nobody waits for the processes that die with its PID namespace, so wait4 misses them.
+		if p.isSupervisor { // The kernel reaps the processes that die with its PID namespace, so wait4 misses them.
 			p.cpuTime = process.TreeCPU(p.pid)
 		}
 		unix.Kill(p.pid, unix.SIGKILL)

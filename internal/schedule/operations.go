@@ -53,7 +53,7 @@ const burstLength = 2
 // between requests. One seed in four is dense, unless it has large values. So are all runs that are cheap anyway.
 func (s Schedule) isDense(scenario string) bool {
 	const denseOneIn = 4
-	if scenario == noFaults { // There are no faults to begin a burst.
+	if scenario == noFaults { // Without faults, no burst would ever start.
 		return true
 	}
 	hasTurn := (s.Seed+streamOf(scenario))%denseOneIn == 0

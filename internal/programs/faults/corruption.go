@@ -65,7 +65,7 @@ func (f *Injector) CorruptFile(
 }
 
 // aim returns one possible corruption of each suitable file. A file that has no value and has not changed recently is
-// spared, because it may be configuration, which nobody expects to have a checksum.
+// spared, because it may be configuration, which usually has no checksum.
 func (f *Injector) aim(
 	d *disk.Disk, kind disk.CorruptionKind, patterns []disk.Pattern, changedSince time.Time,
 ) []disk.Corruption {
