@@ -214,12 +214,11 @@ func conflictAtSnapshot(c *cluster.Cluster) {
 	c.Require(reached, "the disconnected leader never accepted a command")
 	c.RequireInstall()
 
-	if installs.canRead() {
-		earlier := stage(c, stageEarlierTail)
-		later := stage(c, stageLaterTail)
-		c.Require(earlier || later,
-			"no replica requested votes just after a snapshot that ended among its uncommitted entries")
-	}
+	c.Require(installs.canRead(), "the messages cannot be read, so no vote request shows what a snapshot left of a log")
+	earlier := stage(c, stageEarlierTail)
+	later := stage(c, stageLaterTail)
+	c.Require(earlier || later,
+		"no replica requested votes just after a snapshot that ended among its uncommitted entries")
 }
 
 // termChange gives the first entry after a snapshot a later term than the last entry in

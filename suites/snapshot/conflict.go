@@ -29,9 +29,7 @@ func stageLaterTail(c *cluster.Cluster) (reached bool) {
 	c.StartMany(first, 2*interval+c.Rand.IntN(interval)) // The count decides in which term the last snapshot ends.
 
 	others := c.Others(first)
-	for _, i := range others {
-		c.BlockTo(i, "entries", func(_ int, m *trace.Message) bool { return hasEntries(m) })
-	}
+	c.BlockIf([]string{"entries"}, func(_, _ int, m *trace.Message) bool { return hasEntries(m) })
 	winner := -1
 	elected := c.Until(c.ElectionTimeout(), func() bool {
 		winner = slices.IndexFunc(others, c.IsLeader)
@@ -51,7 +49,7 @@ func stageLaterTail(c *cluster.Cluster) (reached bool) {
 
 // checkTailIsDiscarded gives a disconnected replica a snapshot that ends among its uncommitted entries, and nothing
 // after it. The next AppendEntries would overwrite a tail that was wrongly kept, but a vote request shows it. The
-// result is false if the snapshot ended elsewhere, or there was no such request.
+// result is false if the snapshot ended elsewhere, or there was no such request before or after a restart.
 func checkTailIsDiscarded(c *cluster.Cluster, tail []cluster.Proposal) (reached bool) {
 	committed := c.Commit(2)
 	if len(tail) == 0 {
@@ -95,7 +93,7 @@ func checkTailIsDiscarded(c *cluster.Cluster, tail []cluster.Proposal) (reached 
 		c.Reboot(stale)
 		c.Disconnect(stale)
 		rules.Ask(c.Observer(), func(*rules.Checker) tailWatcher { return w.take() })
-		checkVoteRequests("after a restart")
+		reached = checkVoteRequests("after a restart")
 	}
 
 	c.Connect(stale)
