@@ -87,6 +87,14 @@ var Suite = scenario.Suite{
 			Service:      restartedGroups,
 		},
 		{
+			Name:     "ReElectedLeaders",
+			Claim:    "A new leader finishes the move that its predecessor has committed, even if no client needs it.",
+			Paper:    "§8",
+			Replicas: 3,
+			Groups:   2,
+			Service:  reElectedLeaders,
+		},
+		{
 			Name:         "SeparatedGroups",
 			Claim:        "Groups that cannot reach each other move their shards after the network heals.",
 			Paper:        lab,

@@ -63,7 +63,7 @@ var scenarios = map[string][]string{
 	},
 	"shards": {
 		"Spread", "JoinAndLeave", "Moves", "Unreliable", "Repeated", "Outdated", "MissedChanges", "RestartedGroups",
-		"SeparatedGroups", "TwoControllers", "LostController", "Deletion", "CrashPoints", "Swarm",
+		"ReElectedLeaders", "SeparatedGroups", "TwoControllers", "LostController", "Deletion", "CrashPoints", "Swarm",
 	},
 }
 

@@ -1,0 +1,66 @@
+package shards
+
+import (
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/services"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// reElectedLeaders replaces the leader of a group that has just received shards, and then makes the group hand them
+// over. Nothing restarts, so after a few rounds the new leader has been leader before.
+func reElectedLeaders(c *services.Services) {
+	const (
+		group  = 2
+		rounds = 6
+	)
+	controller := begin(c, 1)
+	write(c, keys, 1)
+
+	var deposed []int
+	reached := false
+	for range rounds {
+		c.Sleep(c.Scaled(pause))
+		leader, ok := c.LeaderOf(group)
+		if !ok {
+			continue
+		}
+		deposed = append(deposed, leader)
+
+		hideLastCommit(c, leader)
+		joined := c.InBackground(func() { controller.Join(group) })
+		successor := leader
+		c.Until(c.ElectionTimeout(), func() bool {
+			successor, _ = c.LeaderOf(group)
+			return successor != leader
+		})
+		c.Unblock(sim.Lose)
+		joined()
+		if successor != leader && slices.Contains(deposed, successor) {
+			reached = true
+		}
+
+		controller.Leave(group)
+		c.Sleep(pause) // Clients that still asked the old group would make it commit.
+		write(c, keys, 1)
+	}
+	c.Require(reached, "no message showed that a former leader was elected again")
+}
+
+// hideLastCommit holds back a leader's heartbeats once it has sent entries. Its followers therefore do not learn that
+// the last entry is committed, and start an election.
+func hideLastCommit(c *services.Services, leader int) {
+	hasSentEntries := false
+	c.BlockIf([]string{"the leader's heartbeats after its next entries"}, func(from, _ int, m *trace.Message) bool {
+		if from != leader || m.Raft == nil || m.Raft.Kind != raftiface.MessageAppendEntries {
+			return false
+		}
+		if len(m.Raft.Entries) > 0 {
+			hasSentEntries = true
+			return false
+		}
+		return hasSentEntries
+	})
+}
