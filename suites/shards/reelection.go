@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// reElectedLeaders replaces the leader of a group that has just received shards, and then makes the group hand them
+// reElectedLeaders replaces the leader of a group while it receives shards, and then makes the group hand them
 // over. Nothing restarts, so after a few rounds the new leader has been leader before.
 func reElectedLeaders(c *services.Services) {
 	const (
@@ -19,7 +19,7 @@ func reElectedLeaders(c *services.Services) {
 	controller := begin(c, 1)
 	write(c, keys, 1)
 
-	var deposed []int
+	var formerLeaders []int
 	reached := false
 	for range rounds {
 		c.Sleep(c.Scaled(pause))
@@ -27,7 +27,7 @@ func reElectedLeaders(c *services.Services) {
 		if !ok {
 			continue
 		}
-		deposed = append(deposed, leader)
+		formerLeaders = append(formerLeaders, leader)
 
 		hideLastCommit(c, leader)
 		joined := c.InBackground(func() { controller.Join(group) })
@@ -38,19 +38,19 @@ func reElectedLeaders(c *services.Services) {
 		})
 		c.Unblock(sim.Lose)
 		joined()
-		if successor != leader && slices.Contains(deposed, successor) {
+		if successor != leader && slices.Contains(formerLeaders, successor) {
 			reached = true
 		}
 
 		controller.Leave(group)
-		c.Sleep(pause) // Clients that still asked the old group would make it commit.
+		c.Sleep(c.Scaled(pause)) // Wait for the new configuration, because a request would make the old group commit.
 		write(c, keys, 1)
 	}
 	c.Require(reached, "no message showed that a former leader was elected again")
 }
 
-// hideLastCommit holds back a leader's heartbeats once it has sent entries. Its followers therefore do not learn that
-// the last entry is committed, and start an election.
+// hideLastCommit holds back a leader's heartbeats once it has sent entries. When the entries end, its followers start
+// an election without knowing that the last one is committed.
 func hideLastCommit(c *services.Services, leader int) {
 	hasSentEntries := false
 	c.BlockIf([]string{"the leader's heartbeats after its next entries"}, func(from, _ int, m *trace.Message) bool {

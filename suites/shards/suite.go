@@ -88,7 +88,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "ReElectedLeaders",
-			Claim:    "A new leader finishes the move that its predecessor has committed, even if no client needs it.",
+			Claim:    "A leader that is elected again finishes its predecessor's move, even if no client needs it.",
 			Paper:    "§8",
 			Replicas: 3,
 			Groups:   2,

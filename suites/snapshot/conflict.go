@@ -49,7 +49,7 @@ func stageLaterTail(c *cluster.Cluster) (reached bool) {
 
 // checkTailIsDiscarded gives a disconnected replica a snapshot that ends among its uncommitted entries, and nothing
 // after it. The next AppendEntries would overwrite a tail that was wrongly kept, but a vote request shows it. The
-// result is false if the snapshot ended elsewhere, or there was no such request before or after a restart.
+// result is false if the snapshot ended elsewhere, or unless such requests came both before and after a restart.
 func checkTailIsDiscarded(c *cluster.Cluster, tail []cluster.Proposal) (reached bool) {
 	committed := c.Commit(2)
 	if len(tail) == 0 {
