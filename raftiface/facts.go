@@ -141,6 +141,10 @@ const (
 	// FactDuplicateInPartition is a write that took effect twice, and whose server could not reach another one while it
 	// handled the write. The second copy appeared only after that link was restored.
 	FactDuplicateInPartition FactKind = "duplicate-in-partition"
+	// FactDuplicateAfterDisconnect is a put or delete that took effect a second time after connections between the
+	// servers were reset, or another server stopped, while the write was pending. The second execution must explain
+	// all results for the key.
+	FactDuplicateAfterDisconnect FactKind = "duplicate-after-disconnect"
 )
 
 var factKinds = []FactKind{
@@ -155,5 +159,5 @@ var factKinds = []FactKind{
 	FactObeysLateTimeoutNow, FactHeartbeatCancelsTimeoutNow, FactTransferOvertakesEntries, FactTransferNeverEnded,
 	FactUnknownCandidate, FactUncommittedRemoval, FactWaitsInOldConfiguration, FactAsksFormerVoters,
 	FactFormerVoterDisrupts, FactAcknowledgedBeforeWipe,
-	FactLostRename, FactStaleReadInPartition, FactDuplicateInPartition,
+	FactLostRename, FactStaleReadInPartition, FactDuplicateInPartition, FactDuplicateAfterDisconnect,
 }

@@ -11,6 +11,9 @@ known:
     fact: stale-read-in-partition
     reason: an old leader answers a read with old data
     url: https://github.com/canonical/go-dqlite/issues/207
+  - property: Linearizability
+    fact: duplicate-after-disconnect
+    reason: the driver returns ErrBadConn for a statement that it has already sent, so database/sql executes it again
   - property: Service Liveness
     pattern: 'Error: call (query|exec)-sql \(budget \S+\): receive: header: EOF'
     reason: the driver keeps using a connection that the server has closed

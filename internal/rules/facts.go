@@ -56,6 +56,7 @@ var detectors = []struct {
 	{raftiface.FactAcknowledgedBeforeWipe, acknowledgedBeforeWipe, []Property{NoPanic}},
 	{raftiface.FactStaleReadInPartition, staleReadInPartition, []Property{Linearizability}},
 	{raftiface.FactDuplicateInPartition, duplicateInPartition, []Property{WriteOnce}},
+	{raftiface.FactDuplicateAfterDisconnect, duplicateAfterDisconnect, []Property{Linearizability}},
 }
 
 // ExplainMechanisms returns the kinds of facts that the trace shows at the failure.

@@ -8,7 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
-// This file has the detectors that need only the client history and the state of the links, so they also work for a
+// This file has the detectors that need only the client history and the injected faults, so they also work for a
 // program whose messages raftcheck cannot decode. See facts.go.
 
 // staleReadInPartition detects [raftiface.FactStaleReadInPartition]. The leader is not known, so any server counts that
@@ -102,6 +102,75 @@ func (v *failureTrace) repeatedBy(write checker.Operation) time.Duration {
 		}
 	}
 	return by
+}
+
+// duplicateAfterDisconnect detects [raftiface.FactDuplicateAfterDisconnect]. It does not rely on
+// [checker.DuplicateWrite], which the checker reports only if the write was acknowledged and reads saw both copies.
+func duplicateAfterDisconnect(v *failureTrace) bool {
+	if v.Check.Contradiction == nil {
+		return false
+	}
+
+	for _, write := range v.Check.Contradiction.Operations {
+		if write.Input.Kind != checker.Put && write.Input.Kind != checker.Delete {
+			continue
+		}
+		at, ok := v.disconnectDuring(write)
+		if ok && isLinearizableWithRetry(v.History, write, at) {
+			return true
+		}
+	}
+	return false
+}
+
+// disconnectDuring returns the first time at which the server of a pending write lost its connections to a peer.
+func (v *failureTrace) disconnectDuring(write checker.Operation) (at time.Duration, ok bool) {
+	outages := v.outages()
+	isPending := func(peer int, at time.Duration) bool {
+		if write.Outcome == checker.Unknown {
+			// Such a write has no end, so only an outage shows that its server was still waiting for the peer.
+			return isCutThroughout(outages, write.Replica, peer, write.Call, at)
+		}
+		return write.Outcome == checker.Done && at < write.Return
+	}
+
+	for _, e := range v.past {
+		if e.At < write.Call {
+			continue
+		}
+		if e.Kind == trace.Halted && e.From == write.Replica { // The server forgets the request.
+			break
+		}
+		for peer := range v.Replicas {
+			isLost := closesConnections(e, peer) || closesConnections(e, write.Replica)
+			if peer != write.Replica && isLost && isPending(peer, e.At) {
+				return e.At, true
+			}
+		}
+	}
+	return 0, false
+}
+
+// closesConnections reports whether an event ends the connections between a server and its peers.
+func closesConnections(e trace.Event, server int) bool {
+	return e.Kind == trace.Halted && e.From == server ||
+		e.Kind == trace.Fault && e.Skip == FaultName(ResetFault, server)
+}
+
+// isLinearizableWithRetry reports whether the history of a write's key is linearizable if the write was sent again at
+// a time. The check covers the whole run, so that a duplicate cannot hide a later violation on its key.
+func isLinearizableWithRetry(history checker.History, write checker.Operation, at time.Duration) bool {
+	retry := write
+	retry.Call = at
+
+	var operations checker.History
+	for _, op := range history {
+		retry.ID = max(retry.ID, op.ID+1)
+		if op.Input.Key == write.Input.Key {
+			operations = append(operations, op)
+		}
+	}
+	return checker.Check(append(operations, retry), checker.DefaultTime).Verdict == checker.Ok
 }
 
 // An outage is a time in which a link delivered nothing.

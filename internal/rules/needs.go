@@ -21,6 +21,17 @@ type Fault struct {
 	Duplicates bool `json:",omitempty"`
 }
 
+// ResetFault is the [Fault.Kind] that resets the TCP connections of a server.
+const ResetFault = "reset"
+
+// FaultName returns the name that identifies a fault in the trace and in a change, such as "crash [1]".
+func FaultName(kind string, nodes ...int) string {
+	if len(nodes) == 0 {
+		return kind
+	}
+	return fmt.Sprint(kind, " ", nodes)
+}
+
 // A Delay is the wait of a goroutine at a mutex or a channel.
 type Delay struct {
 	// Replica is -1 if it is not known.

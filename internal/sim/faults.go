@@ -20,12 +20,7 @@ type fault struct {
 }
 
 // name returns what follows "skip" in a change, such as "crash [1]".
-func (f fault) name() string {
-	if len(f.nodes) == 0 {
-		return f.kind
-	}
-	return fmt.Sprint(f.kind, " ", f.nodes)
-}
+func (f fault) name() string { return rules.FaultName(f.kind, f.nodes...) }
 
 // Inject moves the caller to an instant of its own, adds text to the trace, and calls inject. The fault does not happen
 // if a [Change] skips the fault or [Omissions] leave it out. A change identifies the fault by nodes and by kind,

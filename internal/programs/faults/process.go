@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -50,7 +51,8 @@ func (f *Injector) ResetPeerConnections(server int) {
 }
 
 func (f *Injector) reset(server int, what string, reset func(*machine.Machine) (connections int)) {
-	f.injectIfUp(server, "reset", fmt.Sprintf("reset the %s of server %d", what, server), func(*sim.Instance) {
+	text := fmt.Sprintf("reset the %s of server %d", what, server)
+	f.injectIfUp(server, rules.ResetFault, text, func(*sim.Instance) {
 		connections := reset(f.cluster.Servers[server].Machine)
 		if connections > 0 {
 			f.sim.CountFault()
