@@ -17,6 +17,10 @@ func TestCPUTimeIncludesSupervisedChildren(t *testing.T) {
 	endings := map[string]func(b *bench){
 		"the run ends":         func(*bench) {},
 		"the server is killed": func(b *bench) { b.kill(0) },
+		"the server exits": func(b *bench) {
+			b.net.Sleep(time.Minute)
+			require.Zero(b, b.exit(0).Status)
+		},
 	}
 	for name, end := range endings {
 		t.Run(name, func(t *testing.T) {

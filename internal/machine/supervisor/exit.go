@@ -32,7 +32,25 @@ type exitReport struct {
 func (s *supervisor) exit(r exitReport) {
 	s.log.flush()
 	devices.Report(protocol.ExitedArgs{Status: int64(r.status), Cause: r.cause, Crash: r.crash}.Record())
+	killAndReapAll()
 	rawSyscall(unix.SYS_EXIT_GROUP, 0)
+}
+
+// killAndReapAll ends the other processes of the PID namespace. The kernel would do that when the supervisor exits,
+// but without adding their CPU time to the supervisor's.
+func killAndReapAll() {
+	if unix.Getpid() != supervisorPID { // Outside of the namespace, the signal would reach all of the user's processes.
+		return
+	}
+
+	const allProcesses = -1
+	unix.Kill(allProcesses, unix.SIGKILL) // fails only if there are none
+	for {
+		_, err := unix.Wait4(allProcesses, nil, unix.WALL, nil)
+		if err != nil && err != unix.EINTR {
+			return
+		}
+	}
 }
 
 // exitOnHostSignal ends the instance after a signal that neither the test nor the program has sent, for example one
