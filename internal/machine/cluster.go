@@ -46,6 +46,7 @@ type Cluster struct {
 	mu              sync.Mutex
 	net             *labrpc.Network            // nil until the first process starts
 	limits          map[string]protocol.Impact // the limits that programs have reached, by their descriptions
+	limitTimes      map[string]time.Duration   // when a process first reported each limit
 	calls           []Call                     // see [Cluster.Calls]
 	decoding        *decoding
 	refusals        map[refusal]time.Duration // the virtual time at which each last happened
@@ -81,6 +82,7 @@ func NewCluster(config Config) (*Cluster, error) {
 		ownCPUBefore: ownCPUTime(),
 		decoding:     newDecoding(config),
 		limits:       map[string]protocol.Impact{},
+		limitTimes:   map[string]time.Duration{},
 		refusals:     map[refusal]time.Duration{},
 		clientPorts:  map[uint16]bool{},
 		serverPorts:  map[uint16]bool{},

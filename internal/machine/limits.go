@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 )
@@ -27,7 +28,7 @@ func (c *Cluster) SuspectLimits(hasWorked bool) (sentences []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for sentence, impact := range c.limits {
-		if impact >= protocol.Optional {
+		if impact >= protocol.Monitored {
 			sentences = append(sentences, sentence)
 		}
 	}
@@ -40,13 +41,26 @@ func (c *Cluster) SuspectLimits(hasWorked bool) (sentences []string) {
 	return slices.Compact(sentences)
 }
 
-// DismissOptionalLimits marks the [protocol.Optional] limits reached so far as harmless. Call it once the program has
-// shown that it works without those features.
+// DismissOptionalLimits marks the [protocol.Optional] and [protocol.Monitored] limits reached so far as harmless. Call
+// it once the program has shown that it works without those features.
 func (c *Cluster) DismissOptionalLimits() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for sentence, impact := range c.limits {
-		if impact == protocol.Optional {
+		if impact == protocol.Optional || impact == protocol.Monitored {
+			c.limits[sentence] = protocol.Harmless
+		}
+	}
+}
+
+// DismissMonitoredLimits marks the [protocol.Monitored] limits as harmless that were first reached before a time after
+// which all servers have worked. Other limits remain suspect, because their damage, such as a snapshot that could not
+// be written, may show much later.
+func (c *Cluster) DismissMonitoredLimits(before time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for sentence, impact := range c.limits {
+		if impact == protocol.Monitored && c.limitTimes[sentence] < before {
 			c.limits[sentence] = protocol.Harmless
 		}
 	}
@@ -65,6 +79,7 @@ func (in *instance) recordLimit(limit protocol.LimitArgs) {
 	}
 	if _, isKnown := in.cluster.limits[sentence]; !isKnown {
 		in.cluster.limits[sentence] = limit.Impact
+		in.cluster.limitTimes[sentence] = in.cluster.net.Now()
 	}
 }
 

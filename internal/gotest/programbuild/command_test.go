@@ -4,6 +4,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -76,6 +77,17 @@ func TestCommand(t *testing.T) {
 	t.Run("a start that needs a hidden file has no verdict", func(t *testing.T) {
 		r := storeRun{steps: kills}.on(t, afterScript(p, "cat /proc/interrupts || exit 1", ""))
 		requireFailure(t, r, rules.Unsimulated, "/proc/interrupts")
+	})
+	t.Run("a hidden file excuses a failure only until the cluster has worked without it", func(t *testing.T) {
+		lateKill := storeRun{steps: func(c *programs.Programs) {
+			c.Sleep(15 * time.Second)
+			kills(c)
+		}}
+		collector := afterScript(p, "while sleep 10; do cat /proc/interrupts; done &", "deadlocks")
+		requireFailure(t, lateKill.on(t, collector), rules.ServiceLiveness, "")
+
+		inRecovery := afterScript(p, "test -e log && cat /proc/interrupts", "deadlocks")
+		requireFailure(t, lateKill.on(t, inRecovery), rules.Unsimulated, "/proc/interrupts")
 	})
 	t.Run("a recovery that needs a missing call has no verdict", func(t *testing.T) {
 		testenv.NeedCommands(t, "ipcmk")

@@ -129,7 +129,7 @@ func (t *thread) openProc(p pathAt, path string, flags, mode uint64) result {
 	}
 
 	if _, exists := stat(generic); exists && !optionalProcPattern.MatchString(generic) {
-		impact := protocol.Optional
+		impact := protocol.Monitored
 		if t.gotCrashSignal {
 			impact = protocol.Harmless // Crash handlers read much of /proc, which must not excuse the crash.
 		}

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"time"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs/logs"
 	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -46,9 +48,32 @@ func (v *Validator) reclassifyResult(r *rules.Result) {
 		return
 	}
 
+	v.cluster.Machines.DismissMonitoredLimits(lastWorkedAt(r.History, v.cluster.MemberIDs()))
 	if limits := v.simulatorLimitations(r); len(limits) > 0 {
 		r.Failure = reclassified(f, rules.Unsimulated, limits)
 	}
+}
+
+// lastWorkedAt returns the latest time after which the cluster has accepted a put and every member has answered a
+// request, or 0. A quorum is not enough, because a limit on a healthy server may keep another one from catching up.
+func lastWorkedAt(history checker.History, members []int) time.Duration {
+	var lastPut time.Duration
+	lastAnswered := map[int]time.Duration{}
+	for _, op := range history {
+		if op.Outcome != checker.Done || op.Input.Kind == checker.Watch {
+			continue
+		}
+		lastAnswered[op.Replica] = max(lastAnswered[op.Replica], op.Call)
+		if op.Input.Kind == checker.Put {
+			lastPut = max(lastPut, op.Call)
+		}
+	}
+
+	at := lastPut
+	for _, member := range members {
+		at = min(at, lastAnswered[member])
+	}
+	return at
 }
 
 // simulatorLimitations returns the differences from a real machine that may have caused the failure of a result.

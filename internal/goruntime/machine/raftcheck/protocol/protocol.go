@@ -125,6 +125,7 @@ type Impact int64
 const (
 	Harmless  Impact = iota // The limit cannot cause a failure.
 	Probed                  // Runtimes probe the feature and fall back. At worst, the cluster does not form.
+	Monitored               // Metrics collectors read such a file at any time. Harmless if all servers then work.
 	Optional                // Many programs can do without the feature. Harmless if the program then works.
 	Harmful                 // The limit can cause a failure at any time.
 	Preempted               // A computation was paused, so its virtual duration depends on the host's speed.
