@@ -188,14 +188,15 @@ func (v *Validator) examineVictim(victim int, c disk.Corruption) {
 }
 
 // promote tries to make the victim the leader, because a follower may just forward its requests. It lets some servers
-// miss a write, and then leaves the victim in a partition with them, where only it can win an election.
+// miss a write, and then leaves the victim in a partition with them, where only it can win an election. With an even
+// number of servers, the majority also needs one that is up to date, and that may win instead.
 func (v *Validator) promote(victim int) {
 	others := v.membersExcept(victim)
 	lagging, current := others[:len(others)/2], others[len(others)/2:]
 
 	v.sim.Separate(lagging)
 	if written := v.tryWrite(append([]int{victim}, current...)); written {
-		v.sim.Separate(current)
+		v.sim.Separate(current[:len(lagging)])
 		v.tryWrite([]int{victim})
 	} else {
 		v.sim.Separate(nil)
