@@ -82,6 +82,9 @@ const Reconnects sim.Guarantee = "reconnects"
 // Likewise, the late reply to a forwarded read must not answer a newer read.
 const Retries sim.Guarantee = "retries"
 
+// DurableRetries is like [Retries] for a write that is repeated after the other servers have restarted.
+const DurableRetries sim.Guarantee = "durable-retries"
+
 // ProgramGuarantees are those that the probe of a program can check. For [sim.Spare], servers that are down or
 // disconnected count as victims too.
-var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities, Reconnects, Retries}
+var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities, Reconnects, Retries, DurableRetries}

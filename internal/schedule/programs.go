@@ -70,8 +70,9 @@ var families = []family{
 	},
 	{
 		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.", endsProcesses: true,
-		faults:    []fault{(*generator).kill, (*generator).kill, (*generator).shutdown},
-		exclusive: []fault{(*generator).killDuringStall},
+		faults:     []fault{(*generator).kill, (*generator).kill, (*generator).shutdown},
+		exclusive:  []fault{(*generator).killDuringStall},
+		guarantees: []sim.Guarantee{scenario.DurableRetries},
 	},
 	{
 		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,

@@ -104,6 +104,14 @@ var wrongServers = []variant{
 			}
 			value, err := run()`},
 	}},
+	{"restores a snapshot without its sessions", "Restarts", []edit{
+		{"examples/kv/kv.go", "s.state = restored", `$0; if $BUG { clear(s.state.Answers) }`},
+	}},
+	{"forgets its sessions in each new term", "Restarts", []edit{
+		{"examples/kv/kv.go", "type Server struct {", "$0 term int;"},
+		{"examples/kv/kv.go", "s.state.Index = m.CommandIndex", `$0
+			if term, _ := s.raft.GetState(); $BUG && term != s.term { s.term = term; clear(s.state.Answers) }`},
+	}},
 	{"reads its local state whenever it is an idle leader", "Restarts", []edit{
 		{"examples/kv/kv.go", "index, _, isLeader := s.raft.Start(*op)", `
 			if _, leads := s.raft.GetState(); $BUG && leads && op.Kind == "get" && len(s.waiting) == 0 {

@@ -48,6 +48,9 @@ func (v *Validator) Probe(guarantees []sim.Guarantee) {
 		if slices.Contains(guarantees, scenario.Retries) {
 			v.checkRetries(client)
 		}
+		if slices.Contains(guarantees, scenario.DurableRetries) {
+			v.checkDurableRetries(client)
+		}
 		if slices.Contains(guarantees, scenario.Reconnects) {
 			v.checkReconnects(client)
 		}

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 	"sync/atomic"
 
@@ -24,12 +25,62 @@ func (v *Validator) checkRetries(client *workload.Client) {
 			continue
 		}
 		v.atForwarders(client, func(forwarder, other int) {
-			mayRetry := v.loseReply(client, kind, forwarder, other)
+			mayRetry := v.loseReply(client, kind, forwarder, other, func() {})
 			if mayRetry {
 				v.sim.CountGuarantee(scenario.Retries)
 			}
 		})
 	}
+}
+
+// checkDurableRetries checks [scenario.DurableRetries].
+func (v *Validator) checkDurableRetries(client *workload.Client) {
+	if v.cluster.Program.DynamicQuorum { // The peers may be the whole quorum by then, and need an operator to restart.
+		return
+	}
+	v.workload.PauseClients()
+	defer v.workload.ResumeClients()
+
+	mayRetry := false
+	v.atForwarders(client, func(forwarder, other int) {
+		if mayRetry { // Restarts are expensive, so one round is enough.
+			return
+		}
+		restart := func() { v.restartFromSnapshots(client, forwarder, other) }
+		mayRetry = v.loseReply(client, checker.Put, forwarder, other, restart)
+	})
+	if mayRetry {
+		v.sim.CountGuarantee(scenario.DurableRetries)
+	}
+}
+
+// restartFromSnapshots gives the forwarder's peers some writes, so that they may take a snapshot, and restarts them.
+// It has to be quick, because the forwarder must not give up meanwhile.
+func (v *Validator) restartFromSnapshots(client *workload.Client, forwarder, other int) {
+	const (
+		maxWrites  = 100
+		valueBytes = 1000
+	)
+	peers := v.membersExcept(forwarder)
+	for _, peer := range peers { // Otherwise the forwarder's elections would interrupt the writes.
+		v.sim.HoldLink(forwarder, peer)
+	}
+
+	key := client.NewFreshKey()
+	restore := client.UseValueSize(min(valueBytes, cmp.Or(v.cluster.Program.MaxValueSize, valueBytes)))
+	defer restore()
+	deadline := v.sim.Now() + v.cluster.Election/4
+	for i := 0; i < maxWrites && v.sim.Now() < deadline; i++ {
+		if _, ok := client.DoAt(other, client.Make(checker.Put, key)); !ok {
+			break
+		}
+	}
+
+	for _, peer := range peers {
+		v.kill(peer)
+		v.sim.ReleaseLink(forwarder, peer)
+	}
+	v.sim.Restart(peers...)
 }
 
 // atForwarders runs a probe at two servers, of which at least one is a follower.
@@ -62,8 +113,11 @@ func (v *Validator) holdReplies(server int) (release func()) {
 
 // loseReply writes at a server that does not hear its peers, and reads and overwrites the result at another. Then
 // it resets the first server's connections, so that it may forward the write again. The final reads include the key.
-func (v *Validator) loseReply(client *workload.Client, kind checker.Kind, forwarder, other int) (mayRetry bool) {
-	writer := v.workload.AddClient(v.cluster.Election)
+// If the overwritten write is still pending, beforeRetry runs before the reset.
+func (v *Validator) loseReply(
+	client *workload.Client, kind checker.Kind, forwarder, other int, beforeRetry func(),
+) (mayRetry bool) {
+	writer := v.workload.AddClient(v.cluster.RecoveryTime())
 	key := fmt.Sprint("retried-", writer.ID)
 	// The connections must exist before their replies are held, and a delete needs a value to remove.
 	_, exists := writer.DoAt(forwarder, writer.Make(checker.Put, key))
@@ -76,11 +130,20 @@ func (v *Validator) loseReply(client *workload.Client, kind checker.Kind, forwar
 		hasReturned.Store(true)
 	})
 
-	client.Sleep(v.cluster.Election / commitsPerElection)
-	seen, ok := v.workload.ShortTimeoutClient().GetFrom(other, key)
+	isVisible := false
+	deadline := v.sim.Now() + v.cluster.Election/2
+	for exists && !isVisible && !hasReturned.Load() && v.sim.Now() < deadline {
+		client.Sleep(v.cluster.Election / commitsPerElection)
+		seen, ok := v.workload.ShortTimeoutClient().GetFrom(other, key)
+		isVisible = ok && seen.Value == write.Value
+	}
+
 	isOverwritten := false
-	if exists && ok && seen.Value == write.Value {
+	if isVisible {
 		_, isOverwritten = client.DoAt(other, client.Make(checker.Put, key))
+	}
+	if isOverwritten && !hasReturned.Load() {
+		beforeRetry()
 	}
 
 	v.faults.ResetPeerConnections(forwarder)

@@ -12,9 +12,12 @@ func SizeSuffix(bytes int) string { return fmt.Sprintf("-%dB", bytes) }
 func (w *Workload) EnableLargeValues(maxBytes int) { w.maxValueBytes = maxBytes }
 
 // UseMaxValueSize makes all of the client's values as large as the workload allows, until restore is called.
-func (cl *Client) UseMaxValueSize() (restore func()) {
+func (cl *Client) UseMaxValueSize() (restore func()) { return cl.UseValueSize(cl.w.maxValueBytes) }
+
+// UseValueSize gives all of the client's values a size, until restore is called.
+func (cl *Client) UseValueSize(bytes int) (restore func()) {
 	previous := cl.Suffix
-	cl.setValueSize(cl.w.maxValueBytes)
+	cl.setValueSize(bytes)
 	return func() { cl.Suffix = previous }
 }
 
