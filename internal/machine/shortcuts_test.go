@@ -42,6 +42,10 @@ func TestShortcutsDoNotChangeARun(t *testing.T) {
 			onNativeBench(t, path, 1, func(b *bench) {
 				require.Equal(b, wantPatched, regexp.MustCompile(`patched \w+`).FindAllString(b.run("report"), -1))
 			})
+			onNativeBench(t, path, 1, func(b *bench) {
+				b.config.noShortcuts = true
+				require.NotRegexp(b, `patched \w+`, b.run("report"))
+			})
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -87,7 +88,8 @@ func TestTimeoutKillsACommandLineWithItsChildren(t *testing.T) {
 	require.NoError(t, err)
 	defer child.Close()
 	cancel()
-	_, err = io.ReadAll(child) // It returns when the child has ended.
+	_ = child.SetReadDeadline(time.Now().Add(time.Minute)) // Not every system has deadlines for a FIFO.
+	_, err = io.ReadAll(child)                             // It returns when the child has ended.
 	require.NoError(t, err)
 
 	err = <-result
