@@ -56,9 +56,9 @@
 //     one is always grows (a small cluster gets more voters). A schedule with operations skips speed.
 //
 // A service has only the promises spare, late and speed. A whole program has spare, minorities (each server is cut off
-// once, and the others accept writes), retries (a forwarded write takes effect only once, although its reply is lost)
-// and reconnects (a majority recovers from a silent connection). A file with an action or a promise for another subject
-// is an error.
+// once, and the others accept writes), retries (a forwarded write takes effect only once, although its reply is lost),
+// durable-retries (even if the other servers restart meanwhile) and reconnects (a majority recovers from a silent
+// connection). A file with an action or a promise for another subject is an error.
 //
 // Scenario Combinations enumerates the states and faults of a recovering replica. Each round is one action, whose
 // factors [github.com/raftcheck/raftcheck/internal/combination] explains:

@@ -25,7 +25,7 @@ func (v *Validator) checkRetries(client *workload.Client) {
 			continue
 		}
 		v.atForwarders(client, func(forwarder, other int) {
-			mayRetry := v.loseReply(client, kind, forwarder, other, func() {})
+			mayRetry := v.loseReply(client, kind, forwarder, other, nil)
 			if mayRetry {
 				v.sim.CountGuarantee(scenario.Retries)
 			}
@@ -41,46 +41,47 @@ func (v *Validator) checkDurableRetries(client *workload.Client) {
 	v.workload.PauseClients()
 	defer v.workload.ResumeClients()
 
-	mayRetry := false
 	v.atForwarders(client, func(forwarder, other int) {
-		if mayRetry { // Restarts are expensive, so one round is enough.
-			return
-		}
 		restart := func() { v.restartFromSnapshots(client, forwarder, other) }
-		mayRetry = v.loseReply(client, checker.Put, forwarder, other, restart)
+		mayRetry := v.loseReply(client, checker.Put, forwarder, other, restart)
+		if mayRetry {
+			v.sim.CountGuarantee(scenario.DurableRetries)
+		}
 	})
-	if mayRetry {
-		v.sim.CountGuarantee(scenario.DurableRetries)
-	}
 }
 
 // restartFromSnapshots gives the forwarder's peers some writes, so that they may take a snapshot, and restarts them.
-// It has to be quick, because the forwarder must not give up meanwhile.
 func (v *Validator) restartFromSnapshots(client *workload.Client, forwarder, other int) {
-	const (
-		maxWrites  = 100
-		valueBytes = 1000
-	)
 	peers := v.membersExcept(forwarder)
 	for _, peer := range peers { // Otherwise the forwarder's elections would interrupt the writes.
 		v.sim.HoldLink(forwarder, peer)
 	}
-
-	key := client.NewFreshKey()
-	restore := client.UseValueSize(min(valueBytes, cmp.Or(v.cluster.Program.MaxValueSize, valueBytes)))
-	defer restore()
-	deadline := v.sim.Now() + v.cluster.Election/4
-	for i := 0; i < maxWrites && v.sim.Now() < deadline; i++ {
-		if _, ok := client.DoAt(other, client.Make(checker.Put, key)); !ok {
-			break
-		}
-	}
+	v.fillLog(client, other)
 
 	for _, peer := range peers {
-		v.kill(peer)
+		v.faults.Kill(peer)
 		v.sim.ReleaseLink(forwarder, peer)
 	}
-	v.sim.Restart(peers...)
+	v.sim.RestartAll()
+}
+
+// fillLog writes at a server for a short time, during which a forwarder is unlikely to give up.
+func (v *Validator) fillLog(client *workload.Client, server int) {
+	const (
+		maxWrites  = 100
+		valueBytes = 1000
+	)
+	if p := v.cluster.Program; p.Generate == nil { // With a custom model, no value is ever large.
+		restore := client.UseValueSize(min(valueBytes, cmp.Or(p.MaxValueSize, valueBytes)))
+		defer restore()
+	}
+
+	deadline := v.sim.Now() + v.cluster.Election/4
+	for i := 0; i < maxWrites && v.sim.Now() < deadline; i++ {
+		if _, ok := client.DoAt(server, client.Make(checker.Put, "filler")); !ok {
+			return
+		}
+	}
 }
 
 // atForwarders runs a probe at two servers, of which at least one is a follower.
@@ -113,11 +114,15 @@ func (v *Validator) holdReplies(server int) (release func()) {
 
 // loseReply writes at a server that does not hear its peers, and reads and overwrites the result at another. Then
 // it resets the first server's connections, so that it may forward the write again. The final reads include the key.
-// If the overwritten write is still pending, beforeRetry runs before the reset.
+// If the overwritten write is still pending, the optional fault beforeRetry precedes the reset.
 func (v *Validator) loseReply(
 	client *workload.Client, kind checker.Kind, forwarder, other int, beforeRetry func(),
 ) (mayRetry bool) {
-	writer := v.workload.AddClient(v.cluster.RecoveryTime())
+	timeout := v.cluster.Election
+	if beforeRetry != nil {
+		timeout = v.cluster.RecoveryTime()
+	}
+	writer := v.workload.AddClient(timeout)
 	key := fmt.Sprint("retried-", writer.ID)
 	// The connections must exist before their replies are held, and a delete needs a value to remove.
 	_, exists := writer.DoAt(forwarder, writer.Make(checker.Put, key))
@@ -142,7 +147,7 @@ func (v *Validator) loseReply(
 	if isVisible {
 		_, isOverwritten = client.DoAt(other, client.Make(checker.Put, key))
 	}
-	if isOverwritten && !hasReturned.Load() {
+	if beforeRetry != nil && isOverwritten && !hasReturned.Load() {
 		beforeRetry()
 	}
 
