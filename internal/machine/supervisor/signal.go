@@ -123,15 +123,36 @@ func (t *thread) handleSignalStop(signal unix.Signal) unix.Signal {
 		t.setResult(fromErrno(ERESTARTSYS))
 	}
 
-	// This is the last moment at which the stack of a crashing thread can be read.
 	if crashSignals.has(signal) {
-		t.gotCrashSignal = true
-		state := t.readSignalState()
-		if isFatal := !state.caught.has(signal) && !state.ignored.has(signal); isFatal {
-			t.crash = fmt.Appendf(nil, "thread %q got signal %d (%v)\n%s", t.name, signal, signal, t.stackTrace())
-		}
+		t.recordCrashSignal(signal)
 	}
 	return signal
+}
+
+// A trap is a signal that an instruction has caused, such as SIGSEGV.
+type trap struct {
+	signal unix.Signal
+	frame  frame
+}
+
+// recordCrashSignal takes a stack trace if a signal is fatal, because this is the last moment at which it can be read.
+// A crash handler usually ends by raising its signal again, and the trace then begins at the original instruction.
+func (t *thread) recordCrashSignal(signal unix.Signal) {
+	t.gotCrashSignal = true
+	origin := t.innermostFrame()
+	var info siginfo
+	ok := t.ptraceData(unix.PTRACE_GETSIGINFO, unsafe.Pointer(&info))
+	if ok && info.code > SI_USER {
+		origin.pc = t.regs.Rip // The instruction has not been executed.
+		t.lastTrap = trap{signal: signal, frame: origin}
+	} else if t.lastTrap.signal == signal {
+		origin = t.lastTrap.frame
+	}
+
+	state := t.readSignalState()
+	if isFatal := !state.caught.has(signal) && !state.ignored.has(signal); isFatal {
+		t.crash = fmt.Appendf(nil, "thread %q got signal %d (%v)\n%s", t.name, signal, signal, t.stackTraceFrom(origin))
+	}
 }
 
 // isSignalFromHost reports whether the signal at which the thread has stopped was sent from outside of the machine's

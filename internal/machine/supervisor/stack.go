@@ -111,8 +111,14 @@ func (r *stackReader) word(addr uint64) uint64 {
 
 // stackTrace returns a line such as "\t/usr/bin/server+0x1a2b\n" for each frame, innermost first. The addresses are
 // those in the ELF files. The trace ends at the first frame that cannot be unwound.
-func (t *thread) stackTrace() (text []byte) {
-	f := frame{pc: t.regs.Rip - 1, rsp: t.regs.Rsp, rbp: t.regs.Rbp}
+func (t *thread) stackTrace() []byte { return t.stackTraceFrom(t.innermostFrame()) }
+
+func (t *thread) innermostFrame() frame {
+	return frame{pc: t.regs.Rip - 1, rsp: t.regs.Rsp, rbp: t.regs.Rbp}
+}
+
+// stackTraceFrom is like [thread.stackTrace], but begins with the given frame.
+func (t *thread) stackTraceFrom(f frame) (text []byte) {
 	stack := stackReader{thread: t}
 	for depth := range maxFrames {
 		isInnermost := depth == 0

@@ -109,6 +109,8 @@ type thread struct {
 	watch watchState
 	// spins counts consecutive yields and forced pauses, for exponential backoff.
 	spins int
+	// lastTrap is the latest of the [crashSignals] that an instruction has caused, or the zero value.
+	lastTrap trap
 }
 
 // The program's IDs are in this range. The lower ones are left to the supervisor's own threads.

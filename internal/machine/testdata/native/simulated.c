@@ -43,6 +43,7 @@ static void pretend(const char *how) {
 static void name(const char *name) { pthread_setname_np(pthread_self(), name); }
 static void await_nothing() { read(eventfd(0, 0), text, 8); }
 static void read_proc(int signal) { open("/proc/interrupts", O_RDONLY); }
+static void raise_again(int number) { signal(number, SIG_DFL), raise(number); }
 static void follow_null() { *(volatile int *)0 = 1; }
 
 // spin waits for another thread without a call that stops.
@@ -153,5 +154,6 @@ int main(int count, char **given) {
 	ON("escape") escape(args[2], args[3], atoi(args[4]), atoi(args[5]));
 	ON("stuck") pthread_setname_np(THREAD(await_nothing()), "reader"), CHILD(setsid(); pause()), wait(0);
 	ON("crash-handler") signal(SIGABRT, read_proc), abort();
+	ON("crash-again") signal(SIGSEGV, raise_again), follow_null();
 	ON("crash") THREAD(name("worker"); follow_null()), pause();
 }
