@@ -21,6 +21,10 @@ known:
   - property: Recovery
     pattern: 'unexpected closed segment \d+-\d+: first index should have been'
     reason: a kill can leave two log segments that overlap, and the server then refuses to start
+  - property: Panic
+    pattern: ^libraft\.so\.2\.0\.0\+0x1d705 # the call of strlen in Debian 12's uvClientInit
+    reason: a server that has lost its leader during a disk write sends the reply to an invalid address
+    url: https://github.com/canonical/raft/issues/350
 client:
   http:
     put:
