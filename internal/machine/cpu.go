@@ -74,7 +74,7 @@ func (in *instance) closeProcess() {
 }
 
 // CPUTime returns the CPU time of a closed cluster: that of its servers, clients and supervisors, plus what the calling
-// process has used since [NewCluster]. It may miss the children that are still running when a server exits by itself.
+// process has used since [NewCluster].
 func (c *Cluster) CPUTime() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -129,6 +129,10 @@ func (t *thread) handleSignalStop(signal unix.Signal) unix.Signal {
 	return signal
 }
 
+// sysRtSigaction handles rt_sigaction(signum, act, oldact). The stop only serves to let time pass and other threads
+// run, in a loop that keeps changing its handlers.
+func sysRtSigaction(*thread) result { return passThrough }
+
 // A trap is a signal that an instruction has caused, such as SIGSEGV.
 type trap struct {
 	signal unix.Signal

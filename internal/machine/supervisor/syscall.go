@@ -103,6 +103,9 @@ func refusedQuietly(number int, name string, errno unix.Errno) syscallRow {
 	return refused(number, name, func(*thread) result { return fromErrno(errno) }, note)
 }
 
+// anyBit makes [syscallRow.onlyWithFlags] select the calls in which an argument is not zero.
+const anyBit = math.MaxUint32
+
 // onlyWithFlags restricts the handler to calls in which an argument has one of the flags. That saves the ptrace stop
 // for the common forms of a frequent syscall.
 func (row syscallRow) onlyWithFlags(arg, flags uint32) syscallRow {

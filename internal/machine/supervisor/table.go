@@ -22,7 +22,7 @@ func syscallTable() []syscallRow {
 		emulated(unix.SYS_MPROTECT, "mprotect", sysMprotect).onlyWithFlags(2, unix.PROT_WRITE),
 		emulated(unix.SYS_MUNMAP, "munmap", sysMunmap),
 		passedThrough(unix.SYS_BRK, "brk"),
-		passedThrough(unix.SYS_RT_SIGACTION, "rt_sigaction"),
+		emulated(unix.SYS_RT_SIGACTION, "rt_sigaction", sysRtSigaction).onlyWithFlags(1, anyBit),
 		passedThrough(unix.SYS_RT_SIGPROCMASK, "rt_sigprocmask"),
 		passedThrough(unix.SYS_RT_SIGRETURN, "rt_sigreturn"),
 		partial(unix.SYS_IOCTL, "ioctl", sysIoctl,
