@@ -18,6 +18,7 @@ import (
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/exact"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/lab"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/program"
+	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/replay"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/run"
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/process"
@@ -36,6 +37,7 @@ var subcommands = []subcommand{
 	{"run", "test a Raft in any language", "-- python3 node.py", run.Main},
 	{"ci", "run the tests of an implementation in Go with as many seeds as fit into a time",
 		"-for 10m ./...", ci.Main},
+	{"replay", "run a saved failure again, and confirm a fix", "results/chaos-Swarm-seed7", replay.Main},
 	{"report", "make one table and one page of the results of several machines", "results/*", ci.Report},
 	{"check", "say whether a client history of Jepsen or raftcheck is linearizable", "history.edn", check},
 	{"exact", "let go test repeat each run exactly, and let time pass while code waits for a sync.Mutex",

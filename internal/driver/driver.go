@@ -54,9 +54,23 @@ type Reporter interface {
 
 // A Replay asks for a command that runs tasks with seeds, one after the other in one process.
 type Replay struct {
+	// Dir, if not "", is the directory of a saved failure. The command is then raftcheck replay, and the only other
+	// field that may be set is Change.
+	Dir string
+
 	IDs          []string
 	First, Seeds uint64
 	worker.Options
+}
+
+// Subcommand returns the arguments of raftcheck for a replay with Dir. They end with args, which are what the saved
+// failure cannot supply.
+func (r Replay) Subcommand(args []string) []string {
+	words := append([]string{"replay", r.Dir}, r.Args("")...)
+	if len(args) > 0 {
+		words = append(words, "--")
+	}
+	return append(words, args...)
 }
 
 // A Driver tests one implementation. Tasks without [Workers.InProcess] may run at the same time.
@@ -115,6 +129,9 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 	s := d.newTask(t)
 	if d.plan.Socket != "" {
 		return s.serve(ctx, first)
+	}
+	if d.plan.Request != nil {
+		return s.answer(ctx, d.plan.Request)
 	}
 	if reason := d.reasonToOmit(t); reason != nil {
 		if seeds != untilOutOfTime { // Otherwise the default seeds have run, so nothing is missing.

@@ -155,21 +155,27 @@ func (s *task) isRun(a worker.Answer, seed uint64) bool {
 	return a.Name() == s.Name() && a.Seed == seed && a.Implementation == s.SystemName()
 }
 
+// executionOfExit describes a run that ended its process. It has no trace.
+func (s *task) executionOfExit(seed uint64, exit exit) worker.Execution {
+	r := s.Result(seed, s.Scenario.Replicas, exit.failure())
+	result := &rules.Result{Failure: r.Failure, Replicas: r.Replicas, Abandoned: true}
+	return worker.Execution{Run: r, Implementation: s.impl, Scenario: s.Scenario, Result: result}
+}
+
 // answerForExit returns the answer for a seed that ended its process.
 func (s *task) answerForExit(ctx context.Context, seed uint64, exit exit, wall time.Duration) worker.Answer {
-	r := s.Result(seed, s.Scenario.Replicas, exit.failure())
-	r.Wall = wall
-	result := &rules.Result{Failure: r.Failure, Replicas: r.Replicas, Abandoned: true}
+	e := s.executionOfExit(seed, exit)
+	e.Run.Wall = wall
 
 	// The trace died with the process. Recover it for the first exit, unless the run hung and would take as long again.
-	hung := r.Failure.Property == rules.ContractStuck
+	hung := e.Run.Failure.Property == rules.ContractStuck
 	if !hung && !s.plan.ResultsOnly {
 		if exits := s.exits.Add(1); exits == 1 {
-			s.traceExit(ctx, seed, result)
-			r.Replicas = result.Replicas
+			s.traceExit(ctx, seed, e.Result)
+			e.Run.Replicas = e.Result.Replicas
 		}
 	}
-	return worker.Execution{Run: r, Implementation: s.impl, Scenario: s.Scenario, Result: result}.Answer()
+	return e.Answer()
 }
 
 // traceExit reruns a run that ended its process, and adds its events to the result if the process ends again.

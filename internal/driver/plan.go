@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -23,6 +24,11 @@ type Plan struct {
 	worker.Options
 	// Socket, if not "", is where the HTML report asks for changed runs. See [ServeVar].
 	Socket string
+	// Request, if not nil, makes the selected scenario replay a saved failure.
+	Request *saved.Request
+	// Origin is saved with each failure, and so are the hashes of InputFiles, so that a replay notices a change.
+	Origin     saved.Origin
+	InputFiles []string
 
 	// Processes is the number of workers that share the seeds of a scenario. 0 means the result of the function
 	// [Processes].

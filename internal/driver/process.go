@@ -124,8 +124,8 @@ func (s *task) commandFor(ctx context.Context, p workerSpec, output io.Writer) (
 	if p.oneProcessor {
 		command.Env = append(command.Env, "GOMAXPROCS=1")
 	}
-	// Replays and event streams rerun a seed whose output was already shown.
-	if s.workers.Output != nil && !p.job.IsReplay && !p.job.StreamEvents {
+	// Replays, event streams and variations rerun a seed whose output was already shown.
+	if s.workers.Output != nil && !p.job.IsReplay && !p.job.StreamEvents && p.job.LastVariation == 0 {
 		output = io.MultiWriter(output, s.workers.Output)
 	}
 	command.Stdout, command.Stderr = output, output

@@ -1,31 +1,33 @@
 package driver
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/worker"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // replay checks that a failure reproduces in a new process, which also explains it and, if shrinks is set, shrinks it.
-// It returns the answer to report and a [results.Run.Divergence], which is "" if the run reproduced. If the seed
+// It returns the run to report and a [results.Run.Divergence], which is "" if the run reproduced. If the seed
 // behaves differently alone, replay tries it after the runs that preceded it, to detect state in package variables.
-func (s *task) replay(ctx context.Context, failed run, shrinks bool) (worker.Answer, string) {
-	alone := run{Answer: failed.Answer, ids: []string{s.id}, first: failed.Seed}
+func (s *task) replay(ctx context.Context, failed run, shrinks bool) (run, string) {
+	alone := s.alone(failed.Answer)
 	second, err := s.rerun(ctx, alone, shrinks)
 	switch {
 	case ctx.Err() != nil:
-		return failed.Answer, "not tried: interrupted"
+		return alone, "not tried: interrupted"
 	case err != nil:
-		return failed.Answer, fmt.Sprintf("not replayed: the second run ended its process (%v)", err)
+		return alone, fmt.Sprintf("not replayed: the second run ended its process (%v)", err)
 	case isSame(second, failed.Answer):
-		return second, ""
+		return s.alone(second), ""
 	}
 
 	if !failed.isAlone() {
@@ -35,7 +37,8 @@ func (s *task) replay(ctx context.Context, failed run, shrinks bool) (worker.Ans
 		if err == nil && third.Trace == second.Trace {
 			third, err = s.rerun(ctx, failed, noShrinking)
 			if err == nil && isSame(third, failed.Answer) {
-				return third, "only after the earlier runs of its process, which keeps data between runs. " +
+				failed.Answer = third
+				return failed, "only after the earlier runs of its process, which keeps data between runs. " +
 					"The replay command includes the earlier runs"
 			}
 		}
@@ -45,8 +48,11 @@ func (s *task) replay(ctx context.Context, failed run, shrinks bool) (worker.Ans
 	if s.plan.DeterminismAdvice != "" {
 		differs += "\n    " + s.plan.DeterminismAdvice
 	}
-	return failed.Answer, differs
+	return alone, differs
 }
+
+// alone returns the run for an answer that does not depend on earlier runs.
+func (s *task) alone(a worker.Answer) run { return run{Answer: a, ids: []string{s.id}, first: a.Seed} }
 
 // isAlone reports whether the run was the first one of its process.
 func (r run) isAlone() bool { return len(r.ids) == 1 && r.first == r.Seed }
@@ -106,6 +112,9 @@ func (s *task) withoutRules(ctx context.Context, seed uint64) (second *results.R
 
 // command returns the user's command that runs tasks with the seeds from first to last.
 func (s *task) command(ids []string, first, last uint64) string {
+	if request := s.plan.Request; request != nil {
+		return s.reporter.Command(Replay{Dir: request.Dir, Options: worker.Options{Change: s.options.Change}})
+	}
 	return s.reporter.Command(Replay{IDs: ids, First: first, Seeds: last - first + 1, Options: s.options})
 }
 
@@ -120,17 +129,37 @@ func firstDifference(first, second worker.Answer) string {
 			"so the cause is not visible in the events", first.Events, result)
 	}
 
-	lines := func(a worker.Answer) [][]byte { return bytes.Split(a.Details.Files[runfile.TraceName], []byte("\n")) }
-	a, b := lines(first), lines(second)
-	if len(a) <= first.Events || len(b) <= second.Events { // The file of a long trace lacks its beginning.
+	if first.Details.File.Dropped > 0 || second.Details.File.Dropped > 0 {
 		return "the traces differ, but they are too long to compare"
 	}
+	a, b := first.Details.Files[runfile.TraceName], second.Details.Files[runfile.TraceName]
+	return cmp.Or(compareTraces("first run:", a, "second run:", b), invisibleDifference)
+}
 
-	n := 0
-	for n < min(len(a), len(b))-1 && bytes.Equal(a[n], b[n]) {
-		n++
+const invisibleDifference = "the traces differ only in details that " + runfile.TraceName + " does not show"
+
+// compareTraces describes the first difference between two files trace.txt, or returns "" if there is none.
+func compareTraces(labelA string, fileA []byte, labelB string, fileB []byte) string {
+	a, b := eventLines(fileA), eventLines(fileB)
+	for i := range min(len(a), len(b)) {
+		if a[i] != b[i] {
+			return fmt.Sprintf("first difference at event %d\n    %-12s %s\n    %-12s %s",
+				i+1, labelA, a[i], labelB, b[i])
+		}
 	}
-	event := func(trace [][]byte) string { return cmp.Or(string(bytes.TrimSpace(trace[n])), "ended") }
-	return fmt.Sprintf("first difference at event %d\n    first run:   %s\n    second run:  %s",
-		n+1, event(a), event(b))
+	return ""
+}
+
+// eventLine matches the first line of an event in trace.txt, and captures its kind.
+var eventLine = regexp.MustCompile(`(?m)^ *\d+\.\d+s  (\S+).*`)
+
+// eventLines returns the events in a file trace.txt, and then "ended". Like the hash of a trace, it ignores what the
+// system printed.
+func eventLines(file []byte) (lines []string) {
+	for _, match := range eventLine.FindAllStringSubmatch(string(file), -1) {
+		if match[1] != trace.Printed.String() {
+			lines = append(lines, strings.TrimSpace(match[0]))
+		}
+	}
+	return append(lines, "ended")
 }

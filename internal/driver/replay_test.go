@@ -2,6 +2,7 @@ package driver
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,18 +10,21 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/worker"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 func TestFirstDifference(t *testing.T) {
 	traced := func(hash string, events int, trace string) worker.Answer {
+		trace = strings.ReplaceAll(trace, " ", " 0.5s  ")
 		r := worker.Answer{Details: &worker.Details{Files: map[string][]byte{runfile.TraceName: []byte(trace)}}}
 		r.Trace, r.Events = hash, events
+		r.Details.File.Dropped = events - strings.Count(trace, "\n")
 		return r
 	}
 	first := traced("1", 3, " a\n b\n c\n")
 	for want, second := range map[string]worker.Answer{
-		"first difference at event 2\n    first run:   b\n    second run:  x":           traced("2", 3, " a\n x\n c\n"),
-		"first difference at event 3\n    first run:   c\n    second run:  ended":       traced("2", 2, " a\n b\n"),
+		"event 2\n    first run:   0.5s  b\n    second run:  0.5s  x":                   traced("2", 3, " a\n x\n c\n"),
+		"event 3\n    first run:   0.5s  c\n    second run:  ended":                     traced("2", 2, " a\n b\n"),
 		"the traces differ, but they are too long to compare":                           traced("2", 4, " b\n c\n"),
 		"the second run has the same trace (3 events) but passed, so the cause is not ": first,
 	} {
@@ -29,4 +33,11 @@ func TestFirstDifference(t *testing.T) {
 	violates := first
 	violates.Failure = &rules.Failure{Property: rules.Progress}
 	require.Contains(t, firstDifference(first, violates), fmt.Sprint("but violated ", rules.Progress))
+}
+
+func TestComparisonIgnoresPrintedLines(t *testing.T) {
+	halted := trace.Event{Kind: trace.Halted}.String() + "\n"
+	printed := trace.Event{Kind: trace.Printed, Text: "two\nlines"}.String() + "\n"
+	require.Empty(t, compareTraces("a", []byte(halted), "b", []byte(printed+halted)))
+	require.NotEmpty(t, compareTraces("a", []byte(halted), "b", []byte(printed)))
 }

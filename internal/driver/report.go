@@ -14,6 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
@@ -45,7 +46,7 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 	case r.Failure != nil:
 		text = fmt.Sprintf("seed %d: %s", r.Seed, r.Failure.Property)
 	case r.Details != nil:
-		if err := s.saveFiles(&r, r.Answer); err != nil {
+		if err := s.saveFiles(&r, s.alone(r.Answer)); err != nil {
 			s.reportProblem(fmt.Sprintf("the files of seed %d could not be written: %v", r.Seed, err))
 		} else {
 			text = "report: " + r.Report
@@ -57,20 +58,24 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 // fullReport writes the files of a failed run. It returns a text that describes the failure, and says whether it
 // replays, where its files are, and which smaller scenario fails in the same way.
 func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
-	shown := r.Answer
+	shown := s.alone(r.Answer)
 	replayed := ""
 	if s.claimReplay(*r) {
 		s.reportEarly(*r)
 		shown, r.Divergence = s.replay(ctx, *r, shrinks)
 		replayed = "  replayed:  " + cmp.Or(r.Divergence, fmt.Sprintf("same trace (%d events)", r.Events)) + "\n"
 	}
-	text := shown.Details.Text + fmt.Sprintf("  replay:    %s\n", shown.Replay) + replayed
-	if err := s.saveFiles(r, shown); err != nil {
+	err := s.saveFiles(r, shown)
+	text := shown.Details.Text + fmt.Sprintf("  replay:    %s\n", r.Replay) + replayed
+	if err != nil {
 		return text + fmt.Sprintf("  report:    could not be written: %v\n%s", err, r.Failure.Detail)
 	}
 	text += "  report:    " + r.Report
 	if shown.Shrunk != nil {
-		text += "\n  shrunk:    " + s.reportShrunk(shown.Shrunk, filepath.Dir(r.Report))
+		text += "\n  shrunk:    " + s.reportShrunk(ctx, shown.Shrunk, filepath.Dir(r.Report))
+	}
+	if isInSummary := shrinks || replayed != ""; isInSummary {
+		s.measureBriefly(ctx, r.Run, filepath.Dir(r.Report))
 	}
 	return text
 }
@@ -78,7 +83,7 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 // reportEarly saves and reports a failure before it is replayed and shrunk, so that it survives a kill of raftcheck.
 func (s *task) reportEarly(r run) {
 	if r.Failed() {
-		_ = s.saveFiles(&r, r.Answer) // The final report writes the same files, and reports an error.
+		_ = s.saveFiles(&r, s.alone(r.Answer)) // The final report writes the same files, and reports an error.
 		s.reporter.Report(results.Line{Found: &r.Run}, "")
 	}
 }
@@ -105,10 +110,10 @@ func (s *task) claimReplay(r run) bool {
 
 // saveFiles writes the files of shown, which is the answer of r or of its replay. It updates r with that answer's
 // failure and replay command, and with the path of the report.
-func (s *task) saveFiles(r *run, shown worker.Answer) error {
+func (s *task) saveFiles(r *run, shown run) error {
 	dir := s.dirOf(r.Run)
 	shown.Test = s.test
-	if err := runfile.WriteDir(dir, filesOf(shown)); err != nil {
+	if err := s.writeDir(dir, &shown); err != nil {
 		return err
 	}
 	r.Failure = shown.Failure
@@ -121,6 +126,9 @@ func (s *task) saveFiles(r *run, shown worker.Answer) error {
 // and seed, it appends -2, -3 and so on.
 func (s *task) dirOf(r results.Run) string {
 	first := filepath.Join(s.plan.Dir(), fmt.Sprintf("%s-%s-seed%d", r.Suite, r.Scenario, r.Seed))
+	if s.options.Variation > 0 {
+		first += fmt.Sprint("-variation", s.options.Variation)
+	}
 	dir := first
 	for n := 2; ; n++ {
 		if other, err := runfile.Read(filepath.Join(dir, runfile.Name)); err != nil || other.Test == s.test {
@@ -131,24 +139,29 @@ func (s *task) dirOf(r results.Run) string {
 }
 
 // reportShrunk writes the files of a smaller scenario below those of the whole run, and describes it.
-func (s *task) reportShrunk(smaller *worker.Shrunk, wholeDir string) string {
+func (s *task) reportShrunk(ctx context.Context, smaller *worker.Shrunk, wholeDir string) string {
 	a := smaller.Run
 	if a == nil || a.Details == nil {
 		return smaller.Summary + ", but this run does not replay"
 	}
 	dir := filepath.Join(wholeDir, runfile.ShrunkDir)
-	id := path.Dir(s.id) + "/" + smaller.Scenario
-	replay := Replay{IDs: []string{id}, First: a.Seed, Seeds: 1, Options: s.options}
-	replay.Schedule = filepath.Join(dir, runfile.ScheduleName)
-	a.Replay = s.reporter.Command(replay)
-	text := fmt.Sprintf("%s, in %.1f s\n  replay:    %s\n  report:    %s",
-		smaller.Summary, smaller.Took.Seconds(), a.Replay, filepath.Join(dir, runfile.ReportName))
-	files := filesOf(*a,
+	shrunk := s.newTask(Task{
+		Suite: s.Suite, Scenario: scenario.Scenario{Name: smaller.Scenario, Replicas: a.Replicas},
+		ID: path.Dir(s.id) + "/" + smaller.Scenario, Workers: s.workers, Reporter: s.reporter,
+	})
+	shrunk.options = s.options
+	shrunk.options.Schedule = filepath.Join(dir, runfile.ScheduleName)
+
+	r := shrunk.alone(*a)
+	err := shrunk.writeDir(dir, &r,
 		markdown.Section{Title: "Events", Text: strings.Join(smaller.Events, "\n")},
 		markdown.Section{Title: runfile.ScheduleName, Text: string(a.Details.Files[runfile.ScheduleName])})
-	if err := runfile.WriteDir(dir, files); err != nil {
-		text += fmt.Sprintf("\n  artifacts: could not be written: %v", err)
+	text := fmt.Sprintf("%s, in %.1f s\n  replay:    %s\n  report:    %s",
+		smaller.Summary, smaller.Took.Seconds(), r.Replay, filepath.Join(dir, runfile.ReportName))
+	if err != nil {
+		return text + fmt.Sprintf("\n  artifacts: could not be written: %v", err)
 	}
+	shrunk.measureBriefly(ctx, r.Run, dir)
 	return text
 }
 

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 )
 
 // WorkerArgs returns the arguments for a test binary whose subtests with these names are to do a worker's job.
@@ -58,6 +60,9 @@ const exactPrefix = "go run " + project.Command + " exact -- "
 
 // replayCommand returns the user's command for a replay. It works anywhere in the module.
 func replayCommand(r driver.Replay) string {
+	if r.Dir != "" {
+		return "go run " + project.Command + " " + process.ShellQuote(r.Subcommand(ownFlags())...)
+	}
 	command := fmt.Sprintf("go test %s%s%s -run '%s' -count=1 -v -raft.seed=%d",
 		raceFlag(), tagsFlag(), testedPackage(), runPattern(r.IDs), r.First)
 	if bubble.IsExact() {
@@ -66,13 +71,45 @@ func replayCommand(r driver.Replay) string {
 	if r.Seeds > 1 {
 		command += fmt.Sprintf(" -raft.seeds=%d -raft.procs=1", r.Seeds)
 	}
-	args := r.Args(FlagPrefix)
-	flag.Visit(func(f *flag.Flag) { // The test may need the user's own flags to describe its implementation.
+	args := append(r.Args(FlagPrefix), ownFlags()...)
+	return strings.TrimSpace(command + " " + process.ShellQuote(args...))
+}
+
+// ownFlags returns the flags that the user's test has defined and was given. It may need them to describe its
+// implementation.
+func ownFlags() (args []string) {
+	flag.Visit(func(f *flag.Flag) {
 		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, FlagPrefix) {
 			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
 		}
 	})
-	return strings.TrimSpace(command + " " + process.ShellQuote(args...))
+	return args
+}
+
+// origin describes this test binary for a saved failure.
+func origin() saved.Origin {
+	o := saved.Origin{
+		FrontEnd: saved.GoTest, Package: testedPackage(), Exact: bubble.IsExact(), NeedsArgs: len(ownFlags()) > 0,
+	}
+	if project.HasRaceDetector() {
+		o.Flags = append(o.Flags, "-race")
+	}
+	if buildTags() != "" {
+		o.Flags = append(o.Flags, "-tags="+buildTags())
+	}
+	if isOn("test.short") {
+		o.Flags = append(o.Flags, "-short")
+	}
+	return o
+}
+
+// ReplayArgs returns the arguments of go test that select the run of a saved failure, and write its results to dir.
+func ReplayArgs(f *saved.Failure, dir string) []string {
+	selection := []string{
+		f.Origin.Package, "-run=" + runPattern([]string{f.Task()}), "-count=1", "-timeout=0", "-vet=off", "-v",
+		fmt.Sprint("-raft.seed=", f.Seed), "-raft.artifacts=" + dir,
+	}
+	return slices.Concat(f.Origin.Flags, selection, f.Options.Args(FlagPrefix))
 }
 
 // reportCommand returns the user's command that makes the HTML report for a directory of results.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
@@ -67,7 +68,14 @@ func (f *flagValues) plan() (driver.Plan, error) {
 		return driver.Plan{}, errors.New("-raft.each and -raft.schedule exclude each other: a schedule has one seed")
 	}
 
+	request, err := saved.Requested()
+	if err != nil {
+		return driver.Plan{}, err
+	}
+
 	plan := driver.Plan{
+		Request:   request,
+		Origin:    origin(),
 		First:     f.seed,
 		Each:      f.each,
 		Options:   f.Options,
@@ -77,7 +85,7 @@ func (f *flagValues) plan() (driver.Plan, error) {
 	}
 	if isSet(func(name string) bool { return name == FlagPrefix+"seed" || name == FlagPrefix+"seeds" }) {
 		plan.Seeds = uint64(f.seeds)
-		plan.IsSingleScenario = f.seeds > 0 // as in a replay command
+		plan.IsSingleScenario = f.seeds > 0
 	}
 	plan.IsSeedGiven = isSet(func(name string) bool { return name == FlagPrefix+"seed" })
 	if f.procs <= 0 && isProfiled() {

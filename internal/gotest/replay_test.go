@@ -69,12 +69,9 @@ func runReplay(t *testing.T, report string) string {
 	return string(output)
 }
 
-// resultLine matches the line of a failed run with the hash of its trace.
-var resultLine = regexp.MustCompile(`FAILED --.*`)
-
 func TestReplayHasTheFlagsOfTheUser(t *testing.T) {
 	out, _ := runTests(t, "Passes", "-child.panics", "-raft.artifacts="+t.TempDir())
-	require.Regexp(t, `(?m)replay: .* -raft.seed=\d+ -child.panics=true$`, out)
+	require.Regexp(t, `(?m)replay: .*-seed\d+ -- -child.panics=true$`, out)
 }
 
 func TestReplayQuotesNames(t *testing.T) {
@@ -84,20 +81,16 @@ func TestReplayQuotesNames(t *testing.T) {
 // TestFailureAfterEarlierRuns tests a Raft that keeps data between runs.
 func TestFailureAfterEarlierRuns(t *testing.T) {
 	t.Setenv(keepsEnv, "1")
-	for _, c := range []struct{ name, scenarios, flags, replay string }{
-		{"seeds here", "Passes", "-raft.seeds=2 -raft.procs=1",
-			"-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=1 -raft.seeds=2 -raft.procs=1"},
-		{"seeds in a worker", "Passes", "-raft.seed=3 -raft.seeds=4 -raft.procs=2",
-			"-run '^TestChild$/^Passes$' -count=1 -v -raft.seed=3 -raft.seeds=2 -raft.procs=1"},
-		{"scenarios", "(Passes|KnownPasses)", "-raft.seed=7",
-			"-run '^TestChild$/^Passes$|^TestChild$/^KnownPasses$' -count=1 -v -raft.seed=7"},
+	for _, c := range []struct{ name, scenarios, flags string }{
+		{"seeds here", "Passes", "-raft.seeds=2 -raft.procs=1"},
+		{"seeds in a worker", "Passes", "-raft.seed=3 -raft.seeds=4 -raft.procs=2"},
+		{"scenarios", "(Passes|KnownPasses)", "-raft.seed=7"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			out, passed := runTests(t, c.scenarios, append(strings.Fields(c.flags), "-raft.artifacts="+t.TempDir())...)
 			require.False(t, passed)
 			require.Contains(t, out, "replayed:  only after the earlier runs of its process")
-			require.Contains(t, out, c.replay+"\n")
-			require.Equal(t, resultLine.FindString(out), resultLine.FindString(runReplay(t, out)))
+			require.Regexp(t, `(?s)same run as the saved one.*STILL FAILS`, runReplay(t, out))
 		})
 	}
 }
@@ -139,8 +132,7 @@ func TestSmallerScenario(t *testing.T) {
 	require.Contains(t, out, "12 is too many")
 	schedule := filepath.Join(dir, "child-Reducible-seed1", "shrunk", "schedule.json")
 	require.Regexp(t, `shrunk:    in 8 runs, in \d+\.\d s\n`+
-		`\s+replay:    go test .* -run '\^TestChild\$/\^Schedule\$' -count=1 -v `+
-		`-raft.seed=11 -raft.schedule=`+schedule+`\n\s+report: .*/shrunk/report.md\n`, out)
+		`\s+replay:    go run \S+ replay `+filepath.Dir(schedule)+`\n\s+report: .*/shrunk/report.md\n`, out)
 	require.Regexp(t, `(?s)## Events\n.*put\(k1, "v1"\).*5 is too many`, read(t, filepath.Dir(schedule), "report.md"))
 	require.Equal(t, "{}", read(t, filepath.Dir(schedule), "schedule.json"))
 

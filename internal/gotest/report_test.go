@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -23,8 +24,7 @@ func TestReport(t *testing.T) {
 	require.Regexp(t, `(?m)^=== ATTR +TestChild/Fails raftcheck\.seed 3$`, out)
 
 	dir = filepath.Join(dir, "child-Fails-seed3")
-	replay := "go test " + raceFlag() + "github.com/raftcheck/raftcheck/internal/gotest " +
-		"-run '^TestChild$/^Fails$' -count=1 -v -raft.seed=3"
+	replay := "go run " + project.Command + " replay " + dir
 	want := `    child/Fails, seed 3: Claim violated at T: the cluster must do what the scenario requires
             two is 3
           last faults:
@@ -43,7 +43,7 @@ func TestReport(t *testing.T) {
 	report := read(t, dir, runfile.ReportName)
 	require.Contains(t, report, "# child/Fails, seed 3: Claim violated")
 	require.Contains(t, report, "two is 3")
-	require.Contains(t, report, "go test "+raceFlag()+"github.com/")
+	require.Contains(t, report, replay)
 	events := read(t, dir, runfile.TraceName)
 	require.Contains(t, events, "crash [2]")
 	require.Contains(t, events, `put(k1, "v1") at index 1`)
@@ -59,7 +59,7 @@ func TestReport(t *testing.T) {
 	require.Equal(t, 3, f.Replicas)
 	impl := raft.Implementation()
 	require.Equal(t, runfile.Implementation{Name: impl.Name, Version: impl.Version}, f.Implementation)
-	require.Contains(t, f.Replay, "-raft.seed=3")
+	require.Equal(t, replay, f.Replay)
 	require.Equal(t, "Claim", f.Failure.Property)
 	require.Equal(t, []string{"two is 3"}, f.Failure.What)
 	require.Equal(t, f.Failure.At, f.Moment.At)

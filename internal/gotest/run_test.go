@@ -258,7 +258,7 @@ func TestKnownIssues(t *testing.T) {
 	dir := t.TempDir()
 	out, passed := runTests(t, "(Passes|KnownFails)", "-raft.artifacts="+dir)
 	require.True(t, passed)
-	require.Contains(t, out, "  replay:    go test ")
+	require.Contains(t, out, "  replay:    go run ")
 	require.FileExists(t, filepath.Join(dir, "child-KnownFails-seed1", "run.json"))
 	require.Contains(t, out, "does not count: known issue: it counts wrong https://example.com/1")
 	require.Contains(t, out, "Claim violated at ")

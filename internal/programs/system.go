@@ -62,7 +62,7 @@ func (r runner) run(t *testing.T) (result *rules.Result, calls []machine.Call) {
 	machines, err := machine.NewCluster(machine.Config{
 		Servers:   config.Replicas,
 		Members:   raftiface.AllVoters(cmp.Or(config.Members, config.Replicas)),
-		Seed:      config.Seed,
+		Seed:      config.TimingSeed(),
 		Date:      config.Date,
 		Contents:  config.Contents,
 		Timeout:   idleTimeout,

@@ -17,6 +17,8 @@ type Run struct {
 	Scenario string `json:"scenario"`
 	Seed     uint64 `json:"seed"`
 	Replicas int    `json:"replicas"`
+	// Variation is 0 unless the run had other timing than its seed gives it.
+	Variation int `json:"variation,omitempty"`
 	// DefaultSeeds is the number of seeds that the scenario has by default. 0 means 1.
 	DefaultSeeds int `json:"default_seeds,omitempty"`
 	// Choices has the values that the seed chose for the implementation's options. See [raftiface.Choose].

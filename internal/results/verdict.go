@@ -155,3 +155,6 @@ func (r Run) IsExcused() bool { return r.Failure != nil && !r.Failed() && !r.Has
 func (r Run) IsInconclusive() bool {
 	return r.Failed() && (r.Failure.External || r.Failure.Property.Class() == rules.NoVerdict)
 }
+
+// IsViolation reports whether the run has shown a bug that counts.
+func (r Run) IsViolation() bool { return r.Failed() && !r.IsInconclusive() }

@@ -13,6 +13,7 @@ import (
 const (
 	Name           = "run.json"
 	ReportName     = "report.md"
+	ReplayName     = "replay.json" // see package saved
 	TraceName      = "trace.txt"
 	HistoryName    = "history.jsonl"
 	GoroutinesName = "goroutines.txt"
@@ -30,6 +31,7 @@ func ServerFilesName(server int) string { return fmt.Sprintf("server%d.tar.gz", 
 var (
 	names = []string{
 		Name, ReportName, TraceName, HistoryName, GoroutinesName, LogName, ScheduleName, DiskName, ClientLogName,
+		ReplayName,
 	}
 	serverFilesName = regexp.MustCompile(`^server\d+\.tar\.gz$`)
 )

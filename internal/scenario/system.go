@@ -93,5 +93,5 @@ func (storeSystem) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Res
 		f := &rules.Failure{Property: rules.UnmatchedChange, What: []string{"the runs of a store cannot be changed"}}
 		return &rules.Result{Replicas: sc.Replicas, Failure: f, Trace: &trace.Log{}}
 	}
-	return sc.Store(t, config.Seed)
+	return sc.Store(t, config.TimingSeed()) // A store has no timing, so a variation is another sequence of calls.
 }

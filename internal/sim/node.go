@@ -80,7 +80,7 @@ func (in *Instance) IsDown() bool { return in.state.Load() == down }
 
 // Rand returns a source of random numbers for the code of the instance.
 func (in *Instance) Rand() *rand.Rand {
-	return rand.New(rand.NewPCG(in.sim.config.Seed, uint64(in.Node)<<32|uint64(in.Start)))
+	return rand.New(rand.NewPCG(in.sim.TimingSeed(), uint64(in.Node)<<32|uint64(in.Start)))
 }
 
 // Logf records a line that the instance prints.

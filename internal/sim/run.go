@@ -28,7 +28,7 @@ type lifecycle struct {
 // Run starts the nodes, runs a scenario in virtual time, and returns the checked result. The first failure ends the
 // scenario.
 func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
-	outcome := bubble.Run(t, s.config.Seed, s.config.Limits, s.progress, func() {
+	outcome := bubble.Run(t, s.TimingSeed(), s.config.Limits, s.progress, func() {
 		s.runInBubble(scenario)
 		if s.system.End != nil {
 			s.system.End()

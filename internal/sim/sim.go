@@ -35,6 +35,10 @@ type Config struct {
 	Scenario string
 	// Seed determines the run.
 	Seed uint64
+	// Variation, if not 0, changes the run from its start in the way that any edit of the system might: the nodes get
+	// other random numbers, and messages and threads get other delays. The scenario's own choices, the workload and the
+	// configuration still follow from Seed alone.
+	Variation int
 	// ChoiceSalt gives scenarios with the same seed different configurations. See [Instance.Choose].
 	ChoiceSalt string
 	// Volatile means that the scenario must not crash nodes, because the Raft may not persist its state.
@@ -60,6 +64,14 @@ type Config struct {
 	Limits bubble.Limits
 	// Date is what the wall clocks of simulated machines show at the start.
 	Date time.Time
+}
+
+// TimingSeed returns the seed for everything that [Config.Variation] changes.
+func (c *Config) TimingSeed() uint64 {
+	if c.Variation == 0 {
+		return c.Seed
+	}
+	return rand.NewPCG(c.Seed, uint64(c.Variation)).Uint64()
 }
 
 // Hooks connect the system under test to the simulator. Boot, Settle and History are required, and the other
@@ -174,7 +186,7 @@ func (s *Sim) open() {
 	s.lifecycle.closing = make(chan struct{})
 	s.net = labrpc.New(labrpc.Config{
 		Replicas:   s.config.Replicas + s.system.Rules.Clients,
-		Seed:       s.config.Seed,
+		Seed:       s.TimingSeed(),
 		Conditions: labrpc.Reliable,
 		AtMostOnce: s.config.Implementation.CallsAtMostOnce,
 		MaxMessage: s.messageLimit(),
@@ -219,6 +231,9 @@ func (s *Sim) Observer() *rules.Observer { return s.observer }
 
 // Seed returns the seed of the run.
 func (s *Sim) Seed() uint64 { return s.config.Seed }
+
+// TimingSeed returns [Config.TimingSeed].
+func (s *Sim) TimingSeed() uint64 { return s.config.TimingSeed() }
 
 // Size returns the number of nodes.
 func (s *Sim) Size() int { return len(s.nodes) }

@@ -79,7 +79,7 @@ func (s *Sim) SleepBriefly() { s.Sleep(s.HashedDuration(maxJitter, int(s.Now()))
 // it has no state, so any goroutine may call it without affecting determinism.
 func (s *Sim) HashedDuration(limit time.Duration, numbers ...int) time.Duration {
 	h := fnv.New64a()
-	fmt.Fprint(h, s.config.Seed, numbers)
+	fmt.Fprint(h, s.TimingSeed(), numbers)
 	return time.Duration(h.Sum64() % uint64(limit))
 }
 

@@ -23,6 +23,8 @@ type Job struct {
 	// TimeLimit, if not 0, is the time after which no further seed begins.
 	TimeLimit time.Duration `json:",omitempty"`
 	Options
+	// LastVariation, if not 0, asks for the variations of seed First from [Options.Variation] up to this one.
+	LastVariation int `json:",omitempty"`
 
 	// Contents puts the contents of messages into the trace.
 	Contents bool `json:",omitempty"`

@@ -22,6 +22,8 @@ type Options struct {
 	Schedule string `json:",omitempty"`
 	// Date is the day on which a run of a program starts, such as "2027-01-31".
 	Date string `json:",omitempty"`
+	// Variation is [sim.Config.Variation].
+	Variation int `json:",omitempty"`
 }
 
 // defaultDate is fixed instead of today's date, because programs derive IDs and random numbers from the clock. A seed
@@ -36,6 +38,8 @@ func (o *Options) Define(flags *flag.FlagSet, prefix string) {
 		"`CHANGES` to the run of one seed, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
 	flags.StringVar(&o.Schedule, prefix+"schedule", o.Schedule,
 		"run the schedule in `FILE`, which a failure of suite chaos left, as scenario Schedule")
+	flags.IntVar(&o.Variation, prefix+"variation", o.Variation,
+		"run variation `N` of each seed, which has the same faults and configuration but other timing")
 	if prefix != "" { // Only go test has a prefix.
 		o.DefineDate(flags, prefix)
 	}
@@ -77,6 +81,9 @@ func (o Options) Validate(prefix string) error {
 	}
 	if _, err := sim.ParseChanges(o.Change); err != nil {
 		return fmt.Errorf("-%schange: %w", prefix, err)
+	}
+	if o.Variation < 0 {
+		return fmt.Errorf("-%svariation: want at least 0, got %d", prefix, o.Variation)
 	}
 	if _, err := time.Parse(time.DateOnly, o.Date); o.Date != "" && err != nil {
 		return fmt.Errorf("-%sdate: want a day such as 2027-01-31, got %q", prefix, o.Date)

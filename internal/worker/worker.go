@@ -62,6 +62,10 @@ func (w Worker) Run(ctx context.Context, job Job) iter.Seq[Answer] {
 	}
 	return func(yield func(Answer) bool) {
 		tuneGC()
+		if job.LastVariation > 0 {
+			w.runVariations(job, yield)
+			return
+		}
 		began := time.Now()
 		quota := Quota{}
 		for seed := job.First; ; seed++ {
@@ -75,6 +79,17 @@ func (w Worker) Run(ctx context.Context, job Job) iter.Seq[Answer] {
 			if !yield(a) || a.Last || ctx.Err() != nil {
 				return
 			}
+		}
+	}
+}
+
+// runVariations runs a job with [Job.LastVariation].
+func (w Worker) runVariations(job Job, yield func(Answer) bool) {
+	w.isRerun = true
+	quota := Quota{}
+	for ; job.Variation <= job.LastVariation; job.Variation++ {
+		if !yield(w.runFirstTime(job, job.First, quota)) {
+			return
 		}
 	}
 }
@@ -192,6 +207,7 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 // summarize returns the line of runs.jsonl for a result.
 func (w Worker) summarize(result *rules.Result, o Options, seed uint64) results.Run {
 	r := w.Result(seed, result.Replicas, result.Failure)
+	r.Variation = o.Variation
 	r.Choices = result.Choices
 	r.Virtual = result.Virtual
 	r.CPUTime = result.CPUTime
@@ -250,7 +266,8 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 	return w.system.Play(w.t, sc, sim.Config{
 		Scenario: w.name, Seed: seed, ChoiceSalt: w.choiceSalt(), Date: date, Changes: changes, Without: w.without,
 		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress, PadsSnapshots: w.padsSnapshots,
-		Limits: bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
+		Variation: o.Variation,
+		Limits:    bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
 	})
 }
 

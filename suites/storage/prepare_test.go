@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -59,7 +60,11 @@ func TestAsAUser(t *testing.T) {
 		"-run=TestLog/(PowerLoss|ReadErrors)", "-raft.seeds=2", "-raft.artifacts="+dir).CombinedOutput()
 	require.Error(t, err, "%s", output)
 	assert.Regexp(t, `lost: .* data/log \(by fast.open.func1, fast_test.go:\d+\)`, string(output))
-	assert.Contains(t, string(output), "go test -tags=fast ", "the replay command")
+	failures, _ := filepath.Glob(filepath.Join(dir, "*-seed*"))
+	require.NotEmpty(t, failures)
+	failure, err := saved.Read(failures[0])
+	require.NoError(t, err)
+	assert.Equal(t, []string{"-tags=fast"}, failure.Origin.Flags)
 	assert.Contains(t, string(output), "1. Durability in fast.open.func1", "the list of different failures")
 
 	r, err := results.Read(dir)

@@ -44,8 +44,7 @@ func TestIsolation(t *testing.T) {
 	require.Regexp(t, `ending/MapRace, seed 1: (Data Race.*|Panic.*
  +the process crashed with a fatal error: concurrent map writes
  +in \S+/broken\.mapRace)`, text)
-	require.Regexp(t,
-		`replay: +go test \S+/internal/mutants/broken -run '\^TestEnding\$/\^Panics\$' -count=1 -v -raft.seed=1`, text)
+	require.Regexp(t, `replay: +go run \S+ replay \S+/ending-Panics-seed1`, text)
 	require.Contains(t, text, "--- FAIL: TestEnding/Panics ")
 	require.Contains(t, text, "--- PASS: TestEnding/After")
 }

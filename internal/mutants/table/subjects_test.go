@@ -17,7 +17,7 @@ import (
 // A subject is wrong code, and the means to let one run of it fail. All subjects lose their data in a crash.
 //
 // Most run a short schedule with one crash and some needless faults. A failure of a generated schedule would take
-// 30 seconds to shrink, and each replay shrinks again.
+// 30 seconds to shrink.
 type subject struct {
 	// command returns the command line that makes the run. It has further flags, such as "seed=1".
 	command func(raftcheck, out string, flags ...string) []string

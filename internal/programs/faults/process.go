@@ -112,7 +112,7 @@ func (f *Injector) DelayLocks(n int, maxDelay time.Duration) {
 	}
 
 	// The seed selects the locks, and differs between runs and between faults with different parameters.
-	seed := (f.sim.Seed() << 32) ^ (uint64(n) * uint64(maxDelay))
+	seed := (f.sim.TimingSeed() << 32) ^ (uint64(n) * uint64(maxDelay))
 	f.sim.Inject("stall", nil, text, func() {
 		for i, s := range f.cluster.Servers {
 			f.countOnEffect(i)

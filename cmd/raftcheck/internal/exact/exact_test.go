@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -180,17 +181,17 @@ func TestNoRaft(t *testing.T) {
 	exit, stdout, stderr := runExact(t, dir, "--", "go", "test", "-run", "//^InitialElection$", ".",
 		"-raft.artifacts", t.TempDir())
 	require.Equal(t, 1, exit, stderr)
-	require.Contains(t, stdout, " replay: go run "+project.Command+" exact -- go test example.com/tested "+
-		"-run '^TestRaft$/^election$/^InitialElection$' -count=1 -v -raft.seed=1\n")
+	require.Contains(t, stdout, " replay: go run "+project.Command+" replay ")
 	require.Regexp(t, `a mutex is held since Lock in \S*stuck\).GetState \(`+dir+`/raft_test.go:15\)`, stdout)
 
 	binary := filepath.Join(dir, "exact.test")
 	exit, _, stderr = runExact(t, dir, "--", "go", "test", "-c", "-o", binary, ".")
 	require.Zero(t, exit, stderr)
-	out, err := exec.Command(binary, "-test.run=TestNoRaft//^InitialElection$", "-raft.artifacts", t.TempDir()).Output()
-	require.Error(t, err)
-	require.Contains(t, string(out), " replay: go run "+project.Command+" exact -- go test example.com/tested "+
-		"-run '^TestNoRaft$/^election$/^InitialElection$'")
+	out := t.TempDir()
+	require.Error(t, exec.Command(binary, "-test.run=TestNoRaft//^InitialElection$", "-raft.artifacts", out).Run())
+	failure, err := saved.Read(filepath.Join(out, "election-InitialElection-seed1"))
+	require.NoError(t, err)
+	require.Equal(t, saved.Origin{FrontEnd: saved.GoTest, Package: "example.com/tested", Exact: true}, failure.Origin)
 }
 
 func TestErrors(t *testing.T) {

@@ -263,7 +263,7 @@ func TestUnfinishedParts(t *testing.T) {
 		require.Equal(t, part, o.part)
 		require.Contains(t, o.Chosen(), "single/OneClient")
 		require.Equal(t, part == "", slices.Contains(o.Chosen(), "persistence/Persist1"))
-		require.NotContains(t, o.subcommand(), "-part")
+		require.Empty(t, o.replayFlags())
 		if machine.ErrUnsupported == nil {
 			require.Empty(t, foundPart("-grade", "-container").part)
 		}

@@ -34,6 +34,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -264,12 +265,13 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Worker: func(scenario string) []string {
 			return append(b.testCommand(), gotest.WorkerArgs(testName+"/"+scenario)...)
 		},
-		OwnDir:     true, // the code may create files where it runs, and other runs must not see them
-		Environ:    b.environ,
-		Subcommand: o.subcommand(),
-		Skipped:    skipped,
-		Excludes:   profile.Excludes,
-		Graded:     o.grade,
+		OwnDir:   true, // the code may create files where it runs, and other runs must not see them
+		Environ:  b.environ,
+		Origin:   saved.Origin{FrontEnd: saved.Lab, Path: saved.RelativePath(o.dir), Flags: o.replayFlags()},
+		Args:     []string{o.dir},
+		Skipped:  skipped,
+		Excludes: profile.Excludes,
+		Graded:   o.grade,
 		Notes: func(r *results.Results) []string {
 			if o.part != partA && commitsNothing(r) {
 				return append(notes,
@@ -301,11 +303,10 @@ func commitsNothing(r *results.Results) bool {
 		})
 }
 
-// subcommand returns the words with which replay commands begin.
-func (o *options) subcommand() []string {
-	words := []string{"lab", o.dir}
+// replayFlags returns the flags of this subcommand that a replay must repeat.
+func (o *options) replayFlags() (words []string) {
 	if o.part != "" && !o.isPartFound {
-		words = append(words, "-part", o.part)
+		words = append(words, "-part="+o.part)
 	}
 	if o.race {
 		words = append(words, "-race")

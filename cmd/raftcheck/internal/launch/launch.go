@@ -21,6 +21,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/report"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -48,10 +49,12 @@ type Target struct {
 	// Declare is [driver.Plan.Declare].
 	Declare func(raftiface.KnownIssue) string
 
-	// Self has the words that start raftcheck in replay commands. nil means a command for its version.
-	Self []string
-	// Subcommand has the words that replay commands have before the flags of [Flags], and Last those after them.
-	Subcommand, Last []string
+	// Origin has the subcommand and its own flags. Args name the system under test in any working directory: they are
+	// the command of a node, or one path.
+	Origin saved.Origin
+	Args   []string
+	// InputFiles is [driver.Plan.InputFiles].
+	InputFiles []string
 	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
 	Skipped []results.Skipped
 	// Excludes, if not nil, reports whether to skip a scenario that the implementation could run, and why.
@@ -158,6 +161,12 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	if e.target.Verbose || e.target.Graded { // The seeds that share a worker must not depend on the processors.
 		plan.Processes = 1
 	}
+	plan.Request, err = saved.Requested()
+	if err != nil {
+		return nil, err
+	}
+	plan.Origin = e.target.Origin
+	plan.InputFiles = e.target.InputFiles
 	plan.Declare = e.target.Declare
 	plan.Suites = catalog.Rafts()
 	if f.Program != nil {

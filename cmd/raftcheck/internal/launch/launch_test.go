@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -138,10 +139,10 @@ func TestBrokenWorkers(t *testing.T) {
 // TestWorkerCannotChooseItsCommand checks that a replay command, which people and the page run, is raftcheck's own.
 func TestWorkerCannotChooseItsCommand(t *testing.T) {
 	script := answer(`,"Last":true,"replay":"rm -r /","known":"never mind","failure":{"property":"One Vote"}`)
-	target := Target{Subcommand: []string{"lab", "a -- b"}, Last: []string{"last"}}
+	target := Target{Origin: saved.Origin{FrontEnd: saved.Lab}, Args: []string{"a -- b"}}
 	exit, out := execute(t, target, script, "-run", "agreement/BasicAgree", "-ignore", "One Vote")
 	require.Equal(t, cli.Failed, exit, out)
-	require.Contains(t, out, " lab 'a -- b' -run=agreement/BasicAgree -seed=1 '-ignore=One Vote' last\n")
+	require.Contains(t, out, " lab -run=agreement/BasicAgree -seed=1 '-ignore=One Vote' 'a -- b'\n")
 	require.NotContains(t, out, "rm -r")
 }
 

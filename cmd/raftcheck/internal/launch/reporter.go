@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
@@ -57,28 +60,54 @@ func (r *reporter) Write(text []byte) (int, error) {
 	return len(text), err
 }
 
-// Command returns a command that works in any directory.
+// Command implements [driver.Reporter].
 func (r *reporter) Command(replay driver.Replay) string {
+	start, changesDir := self()
+	args := r.target.Args
+	if replay.Dir != "" {
+		// A replay may have been given the path, because its failure does not have it.
+		request, _ := saved.Requested() // An invalid request has ended the command before any run.
+		if request == nil && !changesDir && slices.Equal(args, []string{r.target.Origin.LocalPath()}) {
+			args = nil
+		}
+		return process.ShellQuote(append(start, replay.Subcommand(args)...)...)
+	}
+
 	flags := []string{"-run=" + strings.Join(replay.IDs, "|"), fmt.Sprint("-seed=", replay.First)}
 	before := ""
 	if replay.Seeds > 1 {
 		flags, before = append(flags, fmt.Sprint("-seeds=", replay.Seeds)), "GOMAXPROCS=1 " // so one process runs all
 	}
-	start := r.target.Self
-	if start == nil {
-		start = self()
-	}
-	words := slices.Concat(start, r.target.Subcommand, flags, replay.Args(""), r.target.Last)
-	return before + process.ShellQuote(words...)
+	flags = append(flags, replay.Args("")...)
+	return before + process.ShellQuote(append(start, Args(r.target.Origin, flags, args)...)...)
 }
 
-// self returns the words that start this version of raftcheck.
-func self() []string {
+// Args returns the arguments of raftcheck for a subcommand, given values of [Flags] and [Target.Args].
+func Args(origin saved.Origin, flags, target []string) []string {
+	words := slices.Concat([]string{string(origin.FrontEnd)}, origin.Flags, flags)
+	if origin.FrontEnd == saved.Node {
+		words = append(words, "--")
+	}
+	return append(words, target...)
+}
+
+// self returns the words that start this version of raftcheck, and whether they change the working directory.
+func self() (words []string, changesDir bool) {
+	executable, err := os.Executable()
+	isTemporary := strings.Contains(executable, "/go-build") // The go command deletes it.
+	if err == nil && !isTemporary {
+		inPath, _ := exec.LookPath("raftcheck")
+		if real, _ := filepath.EvalSymlinks(inPath); real == executable {
+			return []string{"raftcheck"}, false
+		}
+		return []string{executable}, false
+	}
+
 	if _, version, released := strings.Cut(filepath.Base(Source()), "@"); released {
-		return []string{"go", "run", project.Command + "@" + version}
+		return []string{"go", "run", project.Command + "@" + version}, false
 	}
 	if !filepath.IsAbs(Source()) {
-		return []string{"raftcheck"}
+		return []string{"raftcheck"}, false
 	}
-	return []string{"go", "-C", Source(), "run", "./cmd/raftcheck"}
+	return []string{"go", "-C", Source(), "run", "./cmd/raftcheck"}, true
 }

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -27,6 +26,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
@@ -93,20 +93,10 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		Declare: driver.DeclareInYAML,
 		Tested:  strings.TrimSpace(setup.Name + " " + setup.Version), Raft: setup.Implementation(),
 		Worker: func(string) []string { return []string{setup.Binaries.Client, "program", name} },
-		Self:   self(setup.Binaries.Client), Subcommand: []string{"program"}, Last: []string{name},
-		Notes: func(*results.Results) []string { return nil },
+		Origin: saved.Origin{FrontEnd: saved.Program, Path: saved.RelativePath(name)}, Args: []string{name},
+		InputFiles: []string{name, setup.Binaries.Main},
+		Notes:      func(*results.Results) []string { return nil },
 	}, stdout)
-}
-
-// self returns how a user without Go starts this executable again. It returns nil after go run, which deletes it.
-func self(executable string) []string {
-	inPath, _ := exec.LookPath("raftcheck")
-	if real, _ := filepath.EvalSymlinks(inPath); real == executable {
-		return []string{"raftcheck"}
-	} else if strings.Contains(executable, "/go-build") {
-		return nil
-	}
-	return []string{executable}
 }
 
 // prepare returns the program that a file describes.

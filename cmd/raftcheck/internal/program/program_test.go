@@ -62,7 +62,7 @@ func TestUserWithoutGo(t *testing.T) {
 	})
 	t.Run("a wrong command has its output and a replay line", func(t *testing.T) {
 		output := run(t, cli.Failed, strings.Replace(right, "store.py", "stor.py", 1), noFaults)
-		require.Regexp(t, `(?s)can't open file.*stor.py.*replay: raftcheck program -run=programs/NoFaults`, output)
+		require.Regexp(t, `(?s)can't open file.*stor.py.*replay: raftcheck replay .*/programs-NoFaults`, output)
 	})
 	t.Run("the printed known issue excuses the failure in another scenario", func(t *testing.T) {
 		wrong := strings.Replace(right, "store.py", "stor.py", 1)

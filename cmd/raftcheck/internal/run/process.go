@@ -21,6 +21,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/node"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
@@ -73,23 +74,23 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	if err != nil {
 		return cli.NotChecked, err
 	}
-	subcommand := []string{"run"}
+	origin := saved.Origin{FrontEnd: saved.Node, NeedsArgs: true}
 	notes := []string(nil)
 	if *known {
-		subcommand = append(subcommand, "-known")
+		origin.Flags = []string{"-known"}
 	} else if len(impl.Known) > 0 {
 		impl.Known = nil
 		notes = []string{"The node declares failures as known. They count, unless you add -known."}
 	}
 	return f.Execute(ctx, launch.Target{
-		Tested:     strings.TrimSpace(impl.Name + " " + impl.Version),
-		Raft:       impl,
-		Worker:     func(string) []string { return append([]string{self, "run"}, args...) },
-		Declare:    driver.DeclareInJSON,
-		Verbose:    *verbose,
-		Subcommand: subcommand,
-		Last:       append([]string{"--"}, absolute(words)...),
-		Notes:      func(*results.Results) []string { return notes },
+		Tested:  strings.TrimSpace(impl.Name + " " + impl.Version),
+		Raft:    impl,
+		Worker:  func(string) []string { return append([]string{self, "run"}, args...) },
+		Declare: driver.DeclareInJSON,
+		Verbose: *verbose,
+		Origin:  origin,
+		Args:    absolute(words),
+		Notes:   func(*results.Results) []string { return notes },
 	}, stdout)
 }
 

@@ -1,0 +1,108 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
+)
+
+// locate finds the system under test in the user's checkout, unless the arguments name it.
+func (r *replay) locate(ctx context.Context) error {
+	origin := r.failure.Origin
+	hasArgs := len(r.args) > 0
+	switch {
+	case origin.FrontEnd == saved.GoTest && origin.NeedsArgs && !hasArgs:
+		return errors.New("the test had flags of its own, which are not saved with a failure: repeat them after --")
+	case origin.FrontEnd == saved.GoTest:
+		return r.locatePackage(ctx)
+	case hasArgs:
+		return nil
+	case origin.FrontEnd == saved.Node:
+		return errors.New("want the node's command after --, because commands are not saved with a failure")
+	}
+
+	path := origin.LocalPath()
+	if path == "" {
+		return fmt.Errorf("cannot find %s here: run this in your checkout, or give the path after --",
+			cmp.Or(origin.Path, "the "+string(origin.FrontEnd)))
+	}
+	r.args = []string{path}
+	return r.checkOwnCode(path)
+}
+
+// locatePackage checks that the go command finds exactly the saved package.
+func (r *replay) locatePackage(ctx context.Context) error {
+	name := r.failure.Origin.Package
+	output, err := exec.CommandContext(ctx, "go", "list", "-e", "-find", "-json=ImportPath,Dir", name).Output()
+	if errors.Is(err, exec.ErrNotFound) {
+		return err
+	}
+	var found struct{ ImportPath, Dir string }
+	if json.Unmarshal(output, &found) != nil || found.ImportPath != name || found.Dir == "" {
+		return fmt.Errorf("go list does not find the package %s here: run this in its module", name)
+	}
+	return r.checkOwnCode(found.Dir)
+}
+
+// checkOwnCode returns an error if the code at a path came with the failure, or with the results around it.
+func (r *replay) checkOwnCode(path string) error {
+	here, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	for dir := r.request.Dir; !contains(dir, here); dir = filepath.Dir(dir) {
+		_, err := os.Stat(filepath.Join(dir, results.FileName))
+		isResult := err == nil || dir == r.request.Dir
+		if isResult && contains(dir, path) {
+			return fmt.Errorf("want code from your checkout, but the failure names %s among the results", path)
+		}
+	}
+	return nil
+}
+
+// contains reports whether an absolute path is dir or below it.
+func contains(dir, path string) bool {
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
+}
+
+// command returns the front end's command for the saved run.
+func (r *replay) command(ctx context.Context) (*exec.Cmd, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+
+	f := r.failure
+	var words []string
+	if f.Origin.FrontEnd == saved.GoTest {
+		if f.Origin.Exact {
+			words = []string{self, "exact", "--"}
+		}
+		words = slices.Concat(words, []string{"go", "test"}, gotest.ReplayArgs(f, r.out), r.args)
+	} else {
+		pattern := regexp.QuoteMeta(f.Suite) + "/^" + regexp.QuoteMeta(f.Scenario) + "$"
+		flags := append([]string{"-run=" + pattern, fmt.Sprint("-seed=", f.Seed), "-o=" + r.out}, f.Options.Args("")...)
+		words = append([]string{self}, launch.Args(f.Origin, flags, r.args)...)
+	}
+
+	command := exec.CommandContext(ctx, words[0], words[1:]...)
+	command.Env = append(os.Environ(), r.request.Env())
+	process.TerminateGroupOnCancel(command)
+	command.WaitDelay = 10 * time.Second
+	return command, nil
+}

@@ -1,0 +1,130 @@
+// Package replay runs a saved failure again, and says whether it is fixed. It is the subcommand replay of raftcheck.
+//
+// It starts the front end that found the failure (command.go) with a [saved.Request]. That front end builds the user's
+// present code, and its driver answers with a [saved.Outcome], which print.go explains.
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/driver"
+	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/saved"
+	"github.com/raftcheck/raftcheck/internal/terminal"
+)
+
+const usage = "raftcheck replay [flags] DIRECTORY [-- LAB | YAML FILE | NODE COMMAND | TEST FLAGS]"
+
+// A replay is one call of the subcommand.
+type replay struct {
+	request saved.Request
+	failure *saved.Failure // with the user's -change among its options
+	args    []string       // those after --
+	out     string         // the new directory for the results, so that the saved ones stay as they are
+}
+
+// Main is the subcommand. Its exit code is 0 for a confirmed fix, 1 if a run fails, and 2 if it cannot tell.
+func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
+	r, err := parse(args, stdout)
+	if err == nil {
+		exit, err = r.run(ctx, stdout, stderr)
+	}
+	return cli.Finish("replay", exit, err, stderr)
+}
+
+func parse(args []string, stdout io.Writer) (*replay, error) {
+	r := new(replay)
+	flags := flag.NewFlagSet("replay", flag.ContinueOnError)
+	change := flags.String("change", "", "`CHANGES` to the run, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
+	flags.DurationVar(&r.request.For, "for", 0, fmt.Sprintf("run variations for at most this `TIME`: "+
+		"to confirm a fix (default %v), or to measure how often the unfixed code fails", driver.DefaultConfirmTime))
+	if i := slices.Index(args, "--"); i >= 0 {
+		args, r.args = args[:i], args[i+1:]
+	}
+	dirs, err := cli.Parse(flags, args, usage, stdout)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(dirs) != 1:
+		return nil, fmt.Errorf("want the directory of one failure, got %d arguments\nusage: %s", len(dirs), usage)
+	case r.request.For < 0:
+		return nil, fmt.Errorf("-for: want a positive time, got %v", r.request.For)
+	}
+
+	r.request.Dir, err = filepath.Abs(dirs[0])
+	if err != nil {
+		return nil, err
+	}
+	if filepath.Base(r.request.Dir) == runfile.ReportName { // This is the path that a summary prints.
+		r.request.Dir = filepath.Dir(r.request.Dir)
+	}
+	r.failure, err = saved.Read(r.request.Dir)
+	if err != nil {
+		return nil, err
+	}
+
+	options := &r.failure.Options
+	options.Change = cmp.Or(*change, options.Change)
+	if options.Change != "" && r.request.For > 0 {
+		return nil, errors.New("-for runs variations, but changes name the events of one run")
+	}
+	return r, options.Validate("")
+}
+
+func (r *replay) run(ctx context.Context, stdout, stderr io.Writer) (exit int, err error) {
+	if err := r.locate(ctx); err != nil {
+		return 0, err
+	}
+	r.out, err = os.MkdirTemp("", "raftcheck-replay-")
+	if err != nil {
+		return 0, err
+	}
+	r.request.OutcomePath = filepath.Join(r.out, "outcome.json")
+	command, err := r.command(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var output process.Tail
+	command.Stdout, command.Stderr = &output, &output
+
+	f := r.failure
+	terminal.Println(stdout, terminal.Printable(
+		fmt.Sprintf("Replaying %s/%s, seed %d, which violated %s.", f.Suite, f.Scenario, f.Seed, f.Property)))
+	stopProgress := terminal.ShowProgress(stderr, r.progress)
+	ended := command.Run() // The outcome decides, because the front end does not know what confirms a fix.
+	stopProgress()
+
+	outcome, err := r.request.Outcome()
+	if err != nil {
+		reason := cmp.Or(context.Cause(ctx), ended, fmt.Errorf("%s was skipped or does not exist", f.Task()))
+		return 0, fmt.Errorf("the failure did not run (%w):\n%s", reason, output.String())
+	}
+	if err := os.WriteFile(r.outputPath(), []byte(outcome.Output), 0o666); err != nil {
+		return 0, err
+	}
+	exit, verdict := r.verdict(outcome)
+	_, err = fmt.Fprintln(stdout, terminal.Printable(r.describe(outcome)+"\n"+verdict))
+	return exit, err
+}
+
+// progress says what the front end is doing.
+func (r *replay) progress() string {
+	if all, err := results.Read(r.out); err == nil && len(all.Runs) > 0 {
+		return "the replay has ended; running its variations"
+	}
+	return "building and running your code"
+}
+
+// outputPath returns the file for what the replay's process has printed.
+func (r *replay) outputPath() string { return filepath.Join(r.out, "output.log") }

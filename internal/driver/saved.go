@@ -1,0 +1,198 @@
+package driver
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/report/markdown"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/saved"
+	"github.com/raftcheck/raftcheck/internal/worker"
+)
+
+// writeDir writes the files of a run. A failure also gets what raftcheck replay needs, and that becomes its replay
+// command. The report has more sections, if any are given.
+func (s *task) writeDir(dir string, r *run, more ...markdown.Section) error {
+	// Whoever reads a grade does not have this directory, and needs the full command.
+	if r.Failure != nil && !s.plan.ResultsOnly {
+		r.Replay = s.reporter.Command(Replay{Dir: dir})
+	}
+	files := filesOf(r.Answer, more...)
+	if r.Failure == nil {
+		return runfile.WriteDir(dir, files)
+	}
+
+	files[runfile.ReplayName] = saved.Failure{
+		Origin: s.plan.Origin, Tasks: r.ids, Suite: s.Suite, Scenario: s.Scenario.Name, First: r.first, Seed: r.Seed,
+		Options: s.options, Property: r.Failure.Property, Trace: r.Trace, Inputs: s.inputs(r.Run),
+	}.Encode()
+	if s.options.Schedule != "" && files[runfile.ScheduleName] == nil {
+		schedule, err := os.ReadFile(s.options.Schedule)
+		if err != nil {
+			return err
+		}
+		files[runfile.ScheduleName] = schedule
+	}
+	return runfile.WriteDir(dir, files)
+}
+
+// inputs returns [saved.Failure.Inputs] for a run.
+func (s *task) inputs(r results.Run) map[string]string {
+	inputs := map[string]string{
+		"raftcheck's version":          project.Version(),
+		"the Go version":               runtime.Version(),
+		"the platform":                 runtime.GOOS + "/" + runtime.GOARCH,
+		"the implementation's version": cmp.Or(s.impl.Version, "not set"),
+	}
+	for name, value := range r.Choices {
+		inputs["the option "+name] = value
+	}
+	for _, path := range s.plan.InputFiles {
+		if data, err := os.ReadFile(path); err == nil {
+			inputs["the hash of "+filepath.Base(path)] = fmt.Sprintf("%08x", crc32.ChecksumIEEE(data))
+		}
+	}
+	return inputs
+}
+
+// answer replays the failure of a request once. If that shows no bug, it runs variations to confirm the fix.
+func (s *task) answer(ctx context.Context, request *saved.Request) error {
+	f, err := saved.Read(request.Dir)
+	if err != nil {
+		return err
+	}
+	r, output, err := s.runSaved(ctx, f)
+	if err != nil {
+		return err
+	}
+	if err := s.keep(&r); err != nil {
+		return err
+	}
+
+	o := &saved.Outcome{Run: r.Run, Output: output, Text: r.Details.Text, Before: f.Before}
+	o.ChangedInputs = f.ChangedInputs(s.inputs(r.Run))
+	o.Divergence = divergence(request.Dir, f, r.Answer)
+	failsAgain := r.Failure != nil && r.Failure.Property == f.Property
+	switch {
+	case s.plan.isWhatIf(): // Changes name exact times, which no variation has.
+	case failsAgain && request.For > 0:
+		err = s.topUp(ctx, request, o)
+	case r.Failure == nil:
+		err = s.confirm(ctx, f, o, request.For)
+	}
+	return cmp.Or(err, request.Answer(o))
+}
+
+// runSaved runs a saved failure in a new process, and also returns what that process printed.
+func (s *task) runSaved(ctx context.Context, f *saved.Failure) (r run, output string, err error) {
+	r = run{ids: f.Tasks, first: f.First}
+	job := worker.Job{Scenario: s.Name(), First: f.First, Seeds: f.Seed - f.First + 1, Options: s.options}
+	job.IsReplay = true
+	began := time.Now()
+	exit, err := s.runWorker(ctx, workerSpec{ids: f.Tasks, job: job}, func(a worker.Answer) error {
+		if s.isRun(a, f.Seed) {
+			r.Answer = a
+		}
+		return nil
+	})
+	if err := cmp.Or(context.Cause(ctx), err); err != nil {
+		return r, "", err
+	}
+	if r.Details == nil {
+		if exit.err == nil {
+			return r, "", errNoDetails
+		}
+		r.Answer = s.answerForExit(ctx, f.Seed, exit, time.Since(began))
+	}
+	return r, exit.output, nil
+}
+
+// keep saves and reports a run with details, without replaying or shrinking it.
+func (s *task) keep(r *run) error {
+	r.Test = s.test
+	r.Excuse = s.ReasonToIgnore(r.Failure, r.Seed)
+	r.Replay = s.command(r.ids, r.first, r.Seed)
+	if err := s.saveFiles(r, *r); err != nil {
+		return err
+	}
+	s.reporter.Report(results.Line{Run: &r.Run}, "")
+	return nil
+}
+
+// topUp improves the saved failure rate while the replay still fails.
+func (s *task) topUp(ctx context.Context, request *saved.Request, o *saved.Outcome) (err error) {
+	if o.Divergence != "" { // The saved counts are those of code that behaves differently.
+		o.Before = saved.Counts{}
+	}
+	if o.Before.IsWellMeasured() {
+		return nil
+	}
+	o.Before, err = s.measure(ctx, o.Run, o.Before, request.For)
+	return cmp.Or(err, saved.SetBefore(request.Dir, o.Before))
+}
+
+// DefaultConfirmTime is how long a replay may run variations to confirm a fix, unless the user chooses a time.
+const DefaultConfirmTime = 3 * time.Minute
+
+// confirm runs variations until one fails, enough have passed, or the time is over.
+func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, DefaultConfirmTime))
+	defer cancel()
+	last := saved.MaxVariations
+	if _, canConfirm := f.Before.PassesToConfirm(); !canConfirm && limit == 0 {
+		last = saved.MinVariations
+	}
+
+	for r, err := range s.variations(ctx, f.Seed, 1, last) {
+		if err != nil {
+			return err
+		}
+		// Only the property is compared, because an edit can change the line number in a signature.
+		countVariation(&o.Now, r.Run, r.Failure != nil && r.Failure.Property == f.Property)
+		if r.IsViolation() {
+			if r.Details == nil {
+				return errNoDetails
+			}
+			s.options.Variation = r.Variation
+			o.Variation = &r.Run
+			o.Text = r.Details.Text
+			return s.keep(&r)
+		}
+		if o.IsFixed() || o.Now.Failed > 0 {
+			break
+		}
+	}
+	return nil
+}
+
+// divergence says where a run departs from the failure that is saved in dir. It returns "" for the same run.
+func divergence(dir string, f *saved.Failure, a worker.Answer) string {
+	const unknown = "the traces cannot be compared event by event, because one is missing or too long"
+	hasHashes := f.Trace != "" && a.Trace != "" // A run that ends its process has none.
+	if hasHashes && f.Trace == a.Trace {
+		return ""
+	}
+
+	before, err := runfile.ReadFile(filepath.Join(dir, runfile.TraceName))
+	now := a.Details.Files[runfile.TraceName]
+	if err != nil || len(now) == 0 {
+		return unknown
+	}
+	file, err := runfile.Read(filepath.Join(dir, runfile.Name))
+	if err != nil || file.Dropped > 0 || a.Details.File.Dropped > 0 {
+		return unknown
+	}
+	difference := compareTraces("saved run:", before, "this run:", now)
+	if difference == "" && hasHashes {
+		return invisibleDifference
+	}
+	return difference
+}

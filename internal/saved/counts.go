@@ -1,0 +1,62 @@
+package saved
+
+import (
+	"fmt"
+	"slices"
+)
+
+const (
+	// MinVariations is the smallest number of passing variations that confirms a fix.
+	MinVariations = 20
+	// MaxVariations is the largest number of variations that one measurement runs.
+	MaxVariations = 100_000
+	// maxLuck is the highest acceptable probability of confirming an edit that does not affect the bug.
+	maxLuck = 0.001
+	// enoughFailures is the number of failures at which confirming a fix takes about as many runs as finding them.
+	enoughFailures = 10
+)
+
+// Counts are the results of the variations of a run, which are numbered from 1 to [Counts.Total].
+type Counts struct {
+	// Failed counts those that showed the failure, and Other those that ended with a different one.
+	Failed int `json:"failed"`
+	Other  int `json:"other,omitempty"`
+	Passed int `json:"passed"`
+	// Unchecked counts those that prove nothing: they missed their target state, were excused, or had no verdict.
+	Unchecked int `json:"unchecked,omitempty"`
+}
+
+// Checked returns the number of variations with a verdict.
+func (c Counts) Checked() int { return c.Failed + c.Other + c.Passed }
+
+// Total returns the number of variations that ran.
+func (c Counts) Total() int { return c.Checked() + c.Unchecked }
+
+func (c Counts) validate() error {
+	all := []int{c.Failed, c.Other, c.Passed, c.Unchecked}
+	if slices.Min(all) < 0 || slices.Max(all) > MaxVariations {
+		return fmt.Errorf("want from 0 to %d variations, got %+v", MaxVariations, c)
+	}
+	return nil
+}
+
+// IsWellMeasured reports whether further variations of the buggy code would hardly make a fix cheaper to confirm.
+func (c Counts) IsWellMeasured() bool {
+	return c.Failed >= enoughFailures && c.Checked() >= MinVariations
+}
+
+// PassesToConfirm returns how many variations must pass, while none fails, to confirm the fix of a bug with these
+// counts. It reports false if the bug showed too rarely for any feasible number.
+//
+// This is Fisher's exact test. If an edit does not affect the bug, each failure is as likely to fall on any run before
+// the edit as on any run after it. So it takes luck for all of them to fall on the earlier runs.
+func (c Counts) PassesToConfirm() (passes int, ok bool) {
+	luck := 1.0
+	for passes := 1; passes <= MaxVariations; passes++ {
+		luck *= 1 - float64(c.Failed)/float64(c.Checked()+passes)
+		if luck <= maxLuck {
+			return max(passes, MinVariations), true
+		}
+	}
+	return 0, false
+}

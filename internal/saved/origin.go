@@ -1,0 +1,100 @@
+package saved
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A FrontEnd is a command that runs scenarios.
+type FrontEnd string
+
+// The front ends other than GoTest are named after their subcommands. The subcommands exact and ci run go test.
+const (
+	GoTest  FrontEnd = "go test"
+	Lab     FrontEnd = "lab"
+	Node    FrontEnd = "run"
+	Program FrontEnd = "program"
+)
+
+// An Origin says where the system under test is, and how it was built.
+type Origin struct {
+	FrontEnd FrontEnd `json:"front_end"`
+	// Package is the import path for go test, and Exact means that it ran under raftcheck exact.
+	Package string `json:"package,omitempty"`
+	Exact   bool   `json:"exact,omitempty"`
+	// Path is the lab's directory or the program's YAML file, relative to its [Checkout].
+	Path string `json:"path,omitempty"`
+	// Flags are those flags of the front end that cannot name a file or a command, such as -race.
+	Flags []string `json:"flags,omitempty"`
+	// NeedsArgs means that the user must repeat arguments that are unsafe to take from a file: the command of a node,
+	// or flags that a Go test defines.
+	NeedsArgs bool `json:"needs_args,omitempty"`
+}
+
+var (
+	safeFlags = map[FrontEnd]*regexp.Regexp{
+		GoTest:  regexp.MustCompile(`^-(race|short|tags=[\pL\pN_.,]+)$`),
+		Lab:     regexp.MustCompile(`^-(race|grade|container|part=\w)$`),
+		Node:    regexp.MustCompile(`^-known$`),
+		Program: nil,
+	}
+	importPath = regexp.MustCompile(`^\w[\w.~+/-]*$`)
+)
+
+func (o Origin) validate() error {
+	safe, ok := safeFlags[o.FrontEnd]
+	if !ok {
+		return fmt.Errorf("want one of the front ends %q, got %q", slices.Sorted(maps.Keys(safeFlags)), o.FrontEnd)
+	}
+	for _, flag := range o.Flags {
+		if safe == nil || !safe.MatchString(flag) {
+			return fmt.Errorf("want only flags that raftcheck saves for %s, got %q", o.FrontEnd, flag)
+		}
+	}
+	if o.FrontEnd == GoTest && (!importPath.MatchString(o.Package) || strings.Contains(o.Package, "..")) {
+		return fmt.Errorf("want the import path of one package, got %q", o.Package)
+	}
+	if o.Path != "" && !filepath.IsLocal(o.Path) {
+		return fmt.Errorf("want a path within the checkout, got %q", o.Path)
+	}
+	return nil
+}
+
+// Checkout returns the root of the Git repository that contains an absolute path. Outside of a repository, it returns
+// the working directory.
+func Checkout(path string) string {
+	for dir := path; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, ".git")); err == nil {
+			return dir
+		}
+	}
+	dir, _ := os.Getwd() // After an error, paths stay relative to the working directory.
+	return dir
+}
+
+// RelativePath returns [Origin.Path] for an absolute path, or "" if the path is outside of its [Checkout].
+func RelativePath(path string) string {
+	relative, err := filepath.Rel(Checkout(path), path)
+	if err != nil || !filepath.IsLocal(relative) {
+		return ""
+	}
+	return relative
+}
+
+// LocalPath returns where [Origin.Path] is in the checkout of the working directory, or "" if it is not there.
+func (o Origin) LocalPath() string {
+	dir, err := os.Getwd()
+	if err != nil || o.Path == "" {
+		return ""
+	}
+	path := filepath.Join(Checkout(dir), o.Path)
+	if _, err := os.Stat(path); err != nil {
+		return ""
+	}
+	return path
+}

@@ -1,0 +1,92 @@
+package saved
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+)
+
+// requestVar is the environment variable with a [Request] as JSON.
+const requestVar = "RAFTCHECK_REPLAY"
+
+// A Request asks a front end to replay a failure. The front end's flags select the scenario, the seed and the options.
+type Request struct {
+	// Dir is the absolute path of the failure's directory.
+	Dir string
+	// For is the time for variations, or 0 for the default. If it is set, they also run after a replay that fails.
+	For time.Duration
+	// OutcomePath is where the front end writes the [Outcome].
+	OutcomePath string
+}
+
+// Env returns the entry of the environment that passes the request to a front end.
+func (r Request) Env() string {
+	text, _ := json.Marshal(r) // It has only strings and numbers.
+	return requestVar + "=" + string(text)
+}
+
+// Requested returns the request for which this process was started, or nil if there is none.
+func Requested() (*Request, error) {
+	text := os.Getenv(requestVar)
+	if text == "" {
+		return nil, nil
+	}
+	r := new(Request)
+	if err := json.Unmarshal([]byte(text), r); err != nil {
+		return nil, fmt.Errorf("%s: want a request as JSON, got %q: %w", requestVar, text, err)
+	}
+	return r, nil
+}
+
+// Answer writes the outcome of the request.
+func (r Request) Answer(o *Outcome) error {
+	data, err := json.Marshal(o)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(r.OutcomePath, data, 0o666)
+}
+
+// Outcome reads what the front end has answered.
+func (r Request) Outcome() (*Outcome, error) {
+	data, err := os.ReadFile(r.OutcomePath)
+	if err != nil {
+		return nil, err
+	}
+	o := new(Outcome)
+	return o, json.Unmarshal(data, o)
+}
+
+// An Outcome is the result of a [Request].
+type Outcome struct {
+	// Run is the replay itself, and Output is the end of what its process printed.
+	Run    results.Run
+	Output string
+	// Divergence says where its trace departs from the saved one. It is "" for the same run.
+	Divergence string
+	// ChangedInputs is the result of [Failure.ChangedInputs].
+	ChangedInputs []string
+	// Variation is the variation that failed although Run did not, or nil.
+	Variation *results.Run
+	// Text describes the failure of Variation, or else that of Run.
+	Text string
+	// Before counts the variations of the code with the bug. Now counts those that ran because Run did not fail.
+	Before, Now Counts
+}
+
+// Violation returns the run that has shown a bug, or nil.
+func (o *Outcome) Violation() *results.Run {
+	if o.Run.IsViolation() {
+		return &o.Run
+	}
+	return o.Variation
+}
+
+// IsFixed reports whether no run shows a bug, and too many variations pass for that to be luck.
+func (o *Outcome) IsFixed() bool {
+	passes, ok := o.Before.PassesToConfirm()
+	return ok && o.Now.Passed >= passes && o.Now.Failed == 0 && o.Variation == nil && o.Run.Failure == nil
+}
