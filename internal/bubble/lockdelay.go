@@ -23,6 +23,9 @@ type LockPlace struct {
 	// ID identifies the line in other builds. It follows from the names of the function and of its caller, and from the
 	// line within them. So it stays the same if other functions change.
 	ID uint64
+	// Salt is for the random decision to delay a goroutine here. It does not depend on line numbers, so that a run
+	// survives added log lines. The places of one function differ by how many mutexes the goroutine has just locked.
+	Salt uint64
 }
 
 // lockPlaces has the LockPlace of callers. A mutex would order all goroutines, and hide races from the detector.
@@ -71,22 +74,30 @@ func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 func LockHook(
 	delay func(at LockPlace, again bool) (slept bool),
 ) func(hooks.Callers, hooks.Point, hooks.Step) hooks.Step {
-	return func(at hooks.Callers, point hooks.Point, before hooks.Step) hooks.Step {
+	// The state is one of the constants of hooks.Step, plus stepKinds for each mutex that the goroutine has locked at
+	// this instant. Only the low bits of that count are used, so that a long loop is not delayed every time.
+	const (
+		stepKinds = hooks.Delayed + 1
+		salts     = 4
+	)
+	return func(at hooks.Callers, point hooks.Point, state hooks.Step) hooks.Step {
+		passed, before := state/stepKinds, state%stepKinds
 		place := cachedLockPlace(at, point)
 		inImplementation := place.ID != 0
 		if !inImplementation || before == hooks.Delayed {
-			return before
+			return state
 		}
 
-		after := before
+		after := state
 		if point == hooks.BeforeLock {
-			after = hooks.Locked
+			after = hooks.Locked + (passed+1)*stepKinds
 		}
 		if before == hooks.Called { // The call has not locked anything yet.
 			return after
 		}
 
 		actsOnState := point == hooks.BeforeLock || point == hooks.BeforeSend
+		place.Salt += uint64(passed % salts)
 		slept := delay(place, actsOnState && before == hooks.Locked)
 		if slept {
 			return hooks.Delayed
@@ -103,7 +114,7 @@ func lockPlaceOf(at hooks.Callers, point hooks.Point) (p LockPlace) {
 	}
 
 	p.Point = point
-	id := fnv.New64a()
+	id, salt := fnv.New64a(), fnv.New64a()
 	locksAtStart := false
 	for f := range at.Frames() {
 		isCaller := p.Line != "" // The function that locks was the previous frame.
@@ -121,6 +132,8 @@ func lockPlaceOf(at hooks.Callers, point hooks.Point) (p LockPlace) {
 		}
 		fmt.Fprintln(id, path.Base(f.Function), f.Line-begin)
 		p.ID = id.Sum64()
+		fmt.Fprintln(salt, path.Base(f.Function), int(point))
+		p.Salt = salt.Sum64()
 		if isCaller {
 			if locksAtStart {
 				p.Function += ", called by " + frameOf(f).String()

@@ -122,7 +122,7 @@ func (h Host) Stall(place bubble.LockPlace) {
 	mode := s.stalls.mode.Load()
 	now := s.Now()
 	if mode != nil && now < mode.end {
-		random := rand.NewPCG(s.TimingSeed()^place.ID, uint64(now)).Uint64()
+		random := rand.NewPCG(s.TimingSeed()^place.Salt, uint64(now)).Uint64()
 		s.stalls.wait(stall{place: place, since: now}, random, mode)
 	}
 }

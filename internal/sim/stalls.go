@@ -185,7 +185,7 @@ func (s *stalls) delay(place bubble.LockPlace, again bool) (slept bool) {
 		oneIn = 2
 	}
 
-	source := rand.NewPCG(s.sim.TimingSeed()^place.ID, uint64(now))
+	source := rand.NewPCG(s.sim.TimingSeed()^place.Salt, uint64(now))
 	decision := source.Uint64()
 	if !IsStalled(decision, oneIn, again) {
 		return false
