@@ -36,7 +36,7 @@ func StartConfined(path string, seed uint64) (*Confined, error) {
 	// The paths are relative, because their lengths affect the heap layout and thus when garbage is collected.
 	command := Command{Path: "./" + filepath.Base(Confiner), Args: []string{"confine"}, Dir: dir}
 	env := []string{
-		fmt.Sprintf("%s=%016x", protocol.Variable, seed), "GOMAXPROCS=1", "GOGC=400", "TZ=UTC",
+		fmt.Sprintf("%s=%016x", protocol.Variable, seed), "GOMAXPROCS=1", defaultGOGC, "TZ=UTC",
 		"RAFTCHECK_CONFINED=./" + filepath.Base(path),
 	}
 	p, err := startProcess(command, env, dir)

@@ -146,13 +146,16 @@ func (m *Machine) Start(net *labrpc.Network, node *labrpc.Node, command Command,
 	return nil
 }
 
+// defaultGOGC is twice the intended growth of the heap, because the runtime collects halfway to its goal.
+const defaultGOGC = "GOGC=800"
+
 // startBuilt starts a program from [Build].
 func startBuilt(command Command, seed uint64, root string) (*osProcess, error) {
 	env := []string{
 		fmt.Sprintf("%s=%016x", protocol.Variable, seed), "GOMAXPROCS=1",
 		"GODEBUG=" + strings.Join(append(valuesOf("GODEBUG", command.Env), "netdns=go"), ","),
 	}
-	defaults := []string{"GOGC=400", "TZ=UTC", "HOME=" + protocol.RootPath, "TMPDIR=" + protocol.RootPath}
+	defaults := []string{defaultGOGC, "TZ=UTC", "HOME=" + protocol.RootPath, "TMPDIR=" + protocol.RootPath}
 	defaults = append(defaults, fmt.Sprint("GOMEMLIMIT=", MaxMemory*3/4))
 	env = slices.Concat(env, command.Env, defaults) // The first value of a variable counts.
 	return startProcess(command, env, root)

@@ -104,8 +104,8 @@ func (in *instance) collect() []protocol.Record {
 		switch {
 		case followsData && r.Kind == protocol.Data && r.Socket() == records[last].Socket():
 			records[last].Data = append(records[last].Data, r.Data...)
-		case followsData && r.Kind == protocol.Consumed:
-			records = slices.Insert(records, last, r) // A read does not end the packet.
+		case followsData && (r.Kind == protocol.Consumed || r.Kind == protocol.Print || r.Kind == protocol.Stderr):
+			records = slices.Insert(records, last, r) // Neither a read nor a log line ends the packet.
 		default:
 			records = append(records, r)
 		}

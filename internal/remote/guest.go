@@ -151,11 +151,11 @@ func logf(format string, args ...any) { fmt.Fprintln(os.Stderr, fmt.Sprintf(form
 
 // beforeLock returns the function that the runtime calls before a goroutine locks a mutex. It delays the same kinds of
 // locks as [bubble.DelayLocks]. All goroutines that come to a line in one millisecond wait together, or none does.
-func (g *guest) beforeLock() func(uintptr, *int32) {
+func (g *guest) beforeLock() func(uintptr, uint64, *int32) {
 	seed := rand.Uint64()
 	isDeciding := false // prevents recursion; it needs no lock, because the process has one thread
 	decide := bubble.LockHook(func(at bubble.LockPlace, again bool) bool {
-		random := rand.NewPCG(seed^at.ID, uint64(time.Now().UnixMilli())).Uint64()
+		random := rand.NewPCG(seed^at.Salt, uint64(time.Now().UnixMilli())).Uint64()
 		if g.stallsOneIn == 0 || !sim.IsStalled(random, g.stallsOneIn, again) {
 			return false
 		}
@@ -165,7 +165,7 @@ func (g *guest) beforeLock() func(uintptr, *int32) {
 	})
 
 	callers := map[uintptr]hooks.Callers{} // caches the stack of each call site
-	return func(place uintptr, _ *int32) {
+	return func(place uintptr, _ uint64, _ *int32) {
 		if g.stallsOneIn == 0 || isDeciding { // The decision locks mutexes, too.
 			return
 		}

@@ -32,7 +32,7 @@ type Code struct {
 
 // Serve runs a replica, a server or a client for a proxy, and does not return. The binary must be built for simulated
 // machines, and beforeLock is the variable MachineBeforeLock of their runtime.
-func Serve(code Code, beforeLock *func(uintptr, *int32)) {
+func Serve(code Code, beforeLock *func(uintptr, uint64, *int32)) {
 	g := &guest{control: os.NewFile(protocol.Control, "control"), waiting: map[int]chan frame{}}
 	*beforeLock = g.beforeLock()
 	d := &dispatcher{guest: g, code: code, started: make(chan struct{}), idle: make(chan frame)}

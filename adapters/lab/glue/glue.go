@@ -87,7 +87,8 @@ func Implementation(c Checkout) raftiface.Implementation {
 // Serve is the function main of a submission that is graded. It runs one replica, server or client for another process.
 // beforeLock is a variable of the runtime for simulated machines.
 func Serve(
-	raft raftiface.Implementation, services []serviceiface.Service, fit func() Fit, beforeLock *func(uintptr, *int32),
+	raft raftiface.Implementation, services []serviceiface.Service, fit func() Fit,
+	beforeLock *func(uintptr, uint64, *int32),
 ) {
 	code := remote.Code{Raft: raft, Services: services, Describe: func() []byte { return fit().encode() }}
 	remote.Serve(code, beforeLock)

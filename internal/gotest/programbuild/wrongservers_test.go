@@ -126,9 +126,9 @@ var wrongServers = []variant{
 var packageClause = regexp.MustCompile(`(?m)^package \w+\n`)
 
 // plantBugs returns the path of an overlay with all variants. The variable BUG chooses one of them.
-func plantBugs(t *testing.T) string {
+func plantBugs(t *testing.T, variants []variant) string {
 	sources := map[string]string{}
-	for _, server := range slices.Concat(wrongServers, corruptionVariants) {
+	for _, server := range variants {
 		for _, e := range server.edits {
 			path, err := filepath.Abs(filepath.Join("../../..", e.file))
 			require.NoError(t, err)
@@ -160,8 +160,13 @@ func plantBugs(t *testing.T) string {
 
 // buildWrongServers returns a function that switches on one of the wrongServers.
 func buildWrongServers(t *testing.T) (withBug func(bug string) programs.Setup) {
+	return buildVariants(t, slices.Concat(wrongServers, corruptionVariants)...)
+}
+
+// buildVariants builds examples/server with the edits of some variants.
+func buildVariants(t *testing.T, variants ...variant) (withBug func(bug string) programs.Setup) {
 	if !gotest.IsClientProcess() {
-		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+plantBugs(t))
+		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+plantBugs(t, variants))
 	}
 	built := prepare(t, programiface.Program{
 		Name: "server", Main: "../../../examples/server", Sizes: []int{3}, MaxValueSize: 64 << 10,

@@ -30,6 +30,8 @@ type syscallState struct {
 	sigmaskAddr uint64
 	// pinnedFD is the key of the syscall's own reference in [process.fds], or 0. See [thread.pinSocket].
 	pinnedFD int32
+	// isFree says that the syscall takes no time. See duration.go.
+	isFree bool
 	// isDelayedSysmon says that [thread.rescheduleSysmon] sets the deadline.
 	isDelayedSysmon bool
 	// futex is set while the syscall waits on a futex.

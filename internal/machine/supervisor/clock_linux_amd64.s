@@ -22,8 +22,8 @@
 #define READS_LEFT 16
 
 // TICK points CX to the vdsoClock, by rounding the function's own address up to the next page. If no reads are left,
-// it makes the real syscall and returns from the function. Otherwise it advances the clock by syscallDuration, and
-// leaves the monotonic time in AX.
+// it makes the real syscall and returns from the function. Otherwise it leaves the monotonic time in AX, plus a
+// nanosecond for each read so far. So two results are never equal, although the machine's time does not advance.
 #define TICK(self, call) \
 	LEAQ self(SB), CX   \
 	ORQ  $4095, CX      \
@@ -33,8 +33,9 @@
 	MOVL $call, AX      \
 	SYSCALL             \
 	RET                 \
-	ADDQ $const_syscallDuration, NOW(CX) \
-	MOVQ NOW(CX), AX
+	MOVQ NOW(CX), AX    \
+	ADDQ $const_clockReadsPerStop, AX \
+	SUBQ READS_LEFT(CX), AX
 
 // int clock_gettime(clockid_t clockid, struct timespec *tp)
 TEXT clockGettime<>(SB), NOSPLIT|NOFRAME, $0

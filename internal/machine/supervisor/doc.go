@@ -24,6 +24,7 @@
 //	root.go        the directory tree that the program sees
 //	table.go       the syscall table; syscall.go defines its rows, and seccomp.go compiles it to a filter
 //	scheduler.go   steps, the choice of a thread, and the dispatch to handlers
+//	duration.go    which syscalls take virtual time
 //	block.go       how a syscall blocks
 //	ptrace.go      running a tracee; skipping, rewriting and injecting syscalls
 //	shortcut.go    answering syscalls without a stop, with shortcut_linux_amd64.s, patch.go and x86.go

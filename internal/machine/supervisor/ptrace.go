@@ -78,8 +78,11 @@ func (t *thread) resume(request uintptr) {
 	t.watch = watchState{}
 
 	// The budget of clock reads is only refilled here. The watchdog stops the thread at arbitrary real times, and those
-	// stops must leave no trace.
-	*s.shared.clock = vdsoClock{wallOffset: s.clock.wallOffset, readsLeft: clockReadsPerStop}
+	// stops must leave no trace. Each read shows one more nanosecond, so the time must have passed all of them.
+	s.shared.clock.wallOffset = s.clock.wallOffset
+	if s.clock.now-s.shared.clock.now > clockReadsPerStop {
+		s.shared.clock.readsLeft = clockReadsPerStop
+	}
 
 	// A syscall that the kernel runs may change any result, so no shortcuts can follow it.
 	usesKernel := t.sysno() != noSyscall
@@ -96,7 +99,7 @@ func (t *thread) resume(request uintptr) {
 			t.ptraceResume(request, signal)
 		}
 		status := t.waitForStop()
-		s.clock.now = s.shared.clock.now // Each read of the clock has advanced it.
+		s.clock.now = s.shared.clock.now // Each shortcut has advanced it.
 		if usesKernel {
 			s.hostEvents++
 		}

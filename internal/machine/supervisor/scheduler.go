@@ -17,10 +17,6 @@ import (
 // which syscalls threads switch, so the host's scheduler has no influence on a run.
 
 const (
-	// syscallDuration is the virtual time that a syscall takes. Computation takes none. It is a prime number of
-	// nanoseconds, because a loop that reads the clock would otherwise see each millisecond begin at the same place,
-	// and code that waits for a tick between two particular reads would spin for seconds.
-	syscallDuration int64 = 1013
 	// maxStepDuration is the virtual time after which a busy machine yields to the rest of the simulation.
 	maxStepDuration = millisecond
 	// preemptOneIn is the inverse of the probability that a thread is preempted at a syscall.
@@ -183,7 +179,10 @@ func (t *thread) run() {
 			return
 		}
 
-		s.clock.now += syscallDuration
+		t.chargeSyscall()
+		if t.call.isFree {
+			continue
+		}
 		if s.isStepOver() {
 			return
 		}
@@ -237,8 +236,8 @@ func (t *thread) finishSyscall(number uint64) {
 		})
 	}
 
-	// A spin loop may yield and read the clock. Any other syscall counts as progress.
-	if number != unix.SYS_SCHED_YIELD && number != unix.SYS_CLOCK_GETTIME {
+	// A spin loop may yield, print and read the clock. Any other syscall counts as progress.
+	if number != unix.SYS_SCHED_YIELD && number != unix.SYS_CLOCK_GETTIME && !t.call.isFree {
 		t.spins = 0
 	}
 
@@ -252,7 +251,7 @@ func (t *thread) finishSyscall(number uint64) {
 // maybeStall sometimes blocks the thread before its syscall, while the test injects stalls.
 func (t *thread) maybeStall() {
 	stalls := t.sup.sched.stalls
-	if !t.mayStall(t.sysno()) {
+	if t.call.isFree || !t.mayStall(t.sysno()) {
 		return
 	}
 	if roll := t.sup.random.Int64N(stalls.oneIn); roll != 0 {

@@ -109,6 +109,8 @@ type thread struct {
 	watch watchState
 	// spins counts consecutive yields and forced pauses, for exponential backoff.
 	spins int
+	// incidentalCalls counts the latest consecutive syscalls for which [thread.isIncidental] held.
+	incidentalCalls int
 	// lastTrap is the latest of the [crashSignals] that an instruction has caused, or the zero value.
 	lastTrap trap
 }

@@ -36,8 +36,9 @@ const (
 	// shortcutOffset is the place of the shortcut function, after the three clock functions.
 	shortcutOffset = sharedCodeOffset + 3*clockFunctionSize
 	// clockReadsPerStop is how often a thread may read the clock before it makes a real syscall. That stop lets the
-	// scheduler preempt a thread that polls the clock.
-	clockReadsPerStop = 50
+	// scheduler preempt a thread that polls the clock. With the syscall, the period is prime for the same reason as
+	// [syscallDuration].
+	clockReadsPerStop = 52
 )
 
 // A vdsoClock is the tracees' copy of the [clock]. The assembly code depends on the order of the fields.

@@ -153,17 +153,22 @@ func countCall() {
 }
 
 // MachineBeforeLock may be nil. It is called before a goroutine locks a mutex, and may sleep. place is a hash of the
-// call site, and state points to the state word of the mutex.
-var MachineBeforeLock func(place uintptr, state *int32)
+// call site, function is a hash that survives edits of the code, and state points to the state word of the mutex.
+var MachineBeforeLock func(place uintptr, function uint64, state *int32)
 
 //go:linkname beforeLock internal/sync.beforeLock
 //go:noinline
 func beforeLock(state *int32) {
 	countCall()
-	if MachineBeforeLock != nil && canSleep(getg()) {
-		var callers [2]uintptr
-		fpTracebackPCs(unsafe.Pointer(getcallerfp()), callers[:])
-		MachineBeforeLock(callers[0]+31*callers[1], state)
+	if MachineBeforeLock == nil || !canSleep(getg()) {
+		return
+	}
+
+	var callers [2]uintptr
+	fpTracebackPCs(unsafe.Pointer(getcallerfp()), callers[:])
+	site, caller := callSiteAt(callers[0]), callSiteAt(callers[1])
+	if !site.isIncidental && !caller.isIncidental {
+		MachineBeforeLock(site.pc+31*caller.pc, splitMix(site.nameHash, caller.nameHash), state)
 	}
 }
 

@@ -2,6 +2,8 @@
 
 package runtime
 
+import "unsafe"
+
 // A process runs in steps. A step begins when the test sets the clocks, and ends when no goroutine can run. The
 // exported names are for package raftcheck/machine.
 
@@ -23,6 +25,7 @@ func readSeed(seed *[32]byte) {
 	}
 	*seed = [32]byte{}
 	copy(seed[:], first[len(name):])
+	machineSeed = hashText(first)
 	numCPUStartup = 1
 }
 
@@ -34,8 +37,16 @@ func readClock() int64 {
 	return faketime
 }
 
+// wallClock implements time.Now. The timestamp of a log line takes no time.
+//
+//go:noinline
 func wallClock() (sec int64, nsec int32, monotonic int64) {
-	monotonic = readClock()
+	var callers [2]uintptr // time.Now and its caller
+	fpTracebackPCs(unsafe.Pointer(getcallerfp()), callers[:])
+	monotonic = faketime
+	if !callSiteAt(callers[1]).isIncidental {
+		monotonic = readClock()
+	}
 	wall := monotonic + wallOffset
 	return wall / 1e9, int32(wall % 1e9), monotonic
 }
@@ -45,15 +56,27 @@ func MachineBeginStep(monotonic, wall int64) {
 	faketime = max(faketime, monotonic)
 	wallOffset = wall - monotonic
 	steps++
+	getg().m.p.ptr().schedtick = 1 // It decides when the global run queue has its turn, and counts the collector.
 	ticksInStep = 0
 	forgetEndedLoop()
 }
 
 // MachineAwaitIdle waits until no other goroutine can run. It returns the monotonic time of the next timer, or 0.
 func MachineAwaitIdle() int64 {
+	awaitIdle()
+
+	draws := machineDraws
+	machineDraws = mapRand() // The collector and the finalizers draw from elsewhere in the sequence.
+	if collected := collectWhileIdle(); collected {
+		awaitIdle() // for finalizers
+	}
+	machineDraws = draws
+	return nextTimer
+}
+
+func awaitIdle() {
 	stepper.set(getg())
 	gopark(nil, nil, waitReasonZero, traceBlockGeneric, 1)
-	return nextTimer
 }
 
 // endOfStep is called when the scheduler has no runnable goroutine. It records the time of the next timer, and returns
@@ -70,9 +93,6 @@ func MachinePin() { procPin() }
 
 // MachineUnpin undoes MachinePin.
 func MachineUnpin() { procUnpin() }
-
-// MachineRand returns the next random number.
-func MachineRand() uint64 { return rand() }
 
 // awaitSignal parks the calling goroutine until MachineSignal has queued a signal.
 func awaitSignal() {

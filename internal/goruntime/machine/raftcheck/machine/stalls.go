@@ -18,19 +18,19 @@ func setStalls(args protocol.StallArgs) {
 		return
 	}
 
-	// The seed chooses a quarter of the call sites, so that goroutines at the other sites overtake the delayed ones.
-	isChosen := func(place uintptr, _ mutex) bool {
+	// The seed chooses a quarter of the functions, so that goroutines in the others overtake the delayed ones.
+	isChosen := func(_ uintptr, function uint64, _ mutex) bool {
 		const goldenRatio = 0x9e3779b97f4a7c15 // the multiplier of Fibonacci hashing
-		hash := (uint64(place) ^ args.Seed) * goldenRatio
+		hash := (function ^ args.Seed) * goldenRatio
 		return hash>>62 == 0
 	}
 	if args.OnlyUpdates {
 		savers = &saverTracker{lockedAt: map[mutex]uintptr{}, savedAt: map[mutex]uintptr{}}
-		isChosen = savers.recordLock
+		isChosen = func(place uintptr, _ uint64, m mutex) bool { return savers.recordLock(place, m) }
 	}
 
-	runtime.MachineBeforeLock = func(place uintptr, m mutex) {
-		if isChosen(place, m) && runtime.MachineRand()%uint64(args.OneIn) == 0 {
+	runtime.MachineBeforeLock = func(place uintptr, function uint64, m mutex) {
+		if isChosen(place, function, m) && runtime.MachineRand()%uint64(args.OneIn) == 0 {
 			devices.Report(protocol.Record{Kind: protocol.Stalled})
 			time.Sleep(devices.RandomDuration(args.MaxDelay))
 		}
