@@ -61,6 +61,11 @@ func read(name string) (p programiface.Program, err error) {
 	if err != nil {
 		return p, err
 	}
+	return parse(name, content)
+}
+
+// parse is like read for the content of a file.
+func parse(name string, content []byte) (p programiface.Program, err error) {
 	f := &file{dir: filepath.Dir(name)}
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)

@@ -2,7 +2,7 @@
 // raftcheck. See docs/languages.md.
 //
 // The command has three roles: the driver, a worker that runs seeds, and the process of the clients on a simulated
-// machine. Each reads the file.
+// machine.
 package program
 
 import (
@@ -33,7 +33,7 @@ import (
 
 const usage = "raftcheck program [flags] FILE   (such as raftcheck.yaml)"
 
-// clientsVar makes the command the process of the clients. Its value is the file.
+// clientsVar makes the command the process of the clients. Its value is an excerpt of the file.
 const clientsVar = "RAFTCHECK_CLIENTS"
 
 // Main is the subcommand. It returns the exit code.
@@ -43,8 +43,8 @@ func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit in
 }
 
 func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
-	if name := os.Getenv(clientsVar); name != "" {
-		p, err := read(name)
+	if excerpt := os.Getenv(clientsVar); excerpt != "" {
+		p, err := readExcerpt(excerpt)
 		if err == nil {
 			workload.ServeClients(p, supervisor.Control)
 		}
@@ -119,6 +119,7 @@ func prepare(name string) (s programs.Setup, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.ClientEnv = []string{clientsVar + "=" + name}
-	return s, nil
+	excerpt, err := writeExcerpt(name)
+	s.ClientEnv = []string{clientsVar + "=" + excerpt}
+	return s, err
 }
