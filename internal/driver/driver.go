@@ -87,7 +87,11 @@ func New(plan Plan, impl raftiface.Implementation) (*Driver, error) {
 	if err := checkKnown(impl.Known, plan.Suites); err != nil {
 		return nil, err
 	}
-	return &Driver{plan: plan, impl: impl, policy: newPolicy(plan.Seeds > 0)}, nil
+	policy := newPolicy(plan.Seeds > 0 || plan.RunsAll)
+	if plan.Cutoff != nil {
+		context.AfterFunc(plan.Cutoff, func() { policy.stop(context.Cause(plan.Cutoff)) })
+	}
+	return &Driver{plan: plan, impl: impl, policy: policy}, nil
 }
 
 // ForService returns a driver for a service that runs on the Raft of d.

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"time"
 
@@ -46,6 +47,12 @@ type Plan struct {
 	WithoutRules bool
 	// KeepPassed also writes the files of a run that passes, if its scenario has only one seed.
 	KeepPassed bool
+	// LiveLogs writes the logs of each run below Dir while it proceeds, and keeps them after an interrupt.
+	LiveLogs bool
+	// RunsAll keeps running scenarios whose failures only repeat known causes, as a number of Seeds does.
+	RunsAll bool
+	// Cutoff, if not nil, is canceled when the remaining runs should be left out. Its cause follows the word "because".
+	Cutoff context.Context
 	// Dir returns the absolute path of the directory for the files of runs. It is only called if there are files.
 	Dir func() string
 	// DeterminismAdvice, if not "", says what users can do if a run does not reproduce.

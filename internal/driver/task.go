@@ -24,6 +24,7 @@ type task struct {
 	reporter Reporter
 
 	options worker.Options // the plan's, also ignoring the invariants that several earlier scenarios violated
+	logDir  string         // see [worker.Job.LogDir]
 	began   time.Time
 	budget  time.Duration // the real time for all seeds, or 0 if their number is given
 	exits   atomic.Int64  // the number of seeds that ended their process
@@ -64,7 +65,11 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 	batch := &results.Batch{Name: s.test, Scenario: s.Name(), First: first, Count: seeds}
 	s.reporter.Report(results.Line{Started: batch}, "")
 
+	if err := s.createLogDir(); err != nil {
+		return err
+	}
 	t := s.runSeeds(ctx, first, seeds)
+	s.closeLogDir(ctx)
 	if !t.hasFailedFast {
 		if err := s.accountForMissingSeeds(ctx, t, seeds); err != nil {
 			return err
@@ -155,7 +160,7 @@ func (s *task) isOutOfTime() bool { return s.budget > 0 && time.Since(s.began) >
 
 // job returns the job that runs seeds for the first time.
 func (s *task) job(first, seeds uint64) worker.Job {
-	job := worker.Job{Scenario: s.Name(), First: first, Seeds: seeds, Options: s.options}
+	job := worker.Job{Scenario: s.Name(), First: first, Seeds: seeds, Options: s.options, LogDir: s.logDir}
 	if s.budget > 0 {
 		job.TimeLimit = max(time.Nanosecond, s.budget-time.Since(s.began)) // 0 would mean no limit.
 	}

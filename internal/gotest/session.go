@@ -77,6 +77,9 @@ func (s *driverSession) newDriver(suites []scenario.Suite) (*driver.Driver, erro
 	if s.test.Adjust != nil {
 		s.test.Adjust(&plan)
 	}
+	if s.artifacts == "" { // A test that passes must not leave a temporary directory.
+		plan.LiveLogs = false
+	}
 	return driver.New(plan, s.test.System.Describe())
 }
 

@@ -18,6 +18,7 @@ func (r runner) runTwice(t *testing.T) *rules.Result {
 	}
 
 	r.config.Watch = nil
+	r.config.ClientPrinted = nil
 	secondResult, second := r.run(t)
 	cpuTime := result.CPUTime + secondResult.CPUTime
 	if secondResult.Failure != nil {

@@ -16,7 +16,7 @@ import (
 
 // These limits keep a summary on one screen.
 const (
-	// fullCauses is how many causes have facts and commands. Each of the others has briefLines of facts.
+	// fullCauses is how many causes have all fields. Each of the others has briefLines of facts, and its commands.
 	fullCauses = 4
 	briefLines = 2
 	// maxNotes is how many notes follow the causes.
@@ -87,8 +87,13 @@ func writeCauses(w io.Writer, groups []Group) {
 
 // writeFullCause writes up to maxFacts lines of facts about a group, and then what the user can do next.
 func writeFullCause(w io.Writer, title string, g Group, maxFacts int) {
-	run := g.Runs[0]
 	fmt.Fprintf(w, "%s: %s\n", title, g.Claim)
+	writeDetails(w, g, maxFacts)
+}
+
+// writeDetails is writeFullCause without the title.
+func writeDetails(w io.Writer, g Group, maxFacts int) {
+	run := g.Runs[0]
 	for _, line := range factsOf(run, maxFacts) {
 		fmt.Fprintf(w, "     %s\n", line)
 	}
@@ -119,9 +124,8 @@ func writeBriefCause(w io.Writer, title string, run Run) {
 	for _, line := range firstN(facts, briefLines) {
 		fmt.Fprintf(w, "     %s\n", line)
 	}
-	if run.Declaration != "" {
-		fmt.Fprintf(w, "   excuse: %s\n", run.Declaration)
-	}
+	writeField(w, "replay:", run.Replay)
+	writeField(w, "excuse:", run.Declaration)
 }
 
 // factsOf returns up to maxLines lines about a failed run: the observation, its likely causes, some context, and the

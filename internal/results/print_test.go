@@ -52,7 +52,8 @@ func TestSummaryFitsOneScreen(t *testing.T) {
 	require.Regexp(t, `\nFAILED: 4 causes in 4 scenarios\. 1 passed\.\n$`, text)
 
 	more := summaryOf(t, 6)
-	require.Equal(t, strings.Count(text, "\n")+6, strings.Count(more, "\n"))
+	require.Equal(t, strings.Count(text, "\n")+8, strings.Count(more, "\n"))
+	require.Equal(t, 6, strings.Count(more, "   replay: "))
 	require.Contains(t, more, "\n6. Stuck in Bad5, in 1 scenario, such as election/Bad5 with seed 1\n"+
 		"     a mutex is held since raft.go:12\n")
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,9 +19,11 @@ import (
 type Progress struct {
 	// Total is the number of scenarios, or 0 if it is not known.
 	Total int
-	// Announcements, if not nil, gets a line for the first failure with each signature, so that users need not wait
-	// for the end.
+	// Announcements, if not nil, gets the first failure in full, and a line for each further signature, so that users
+	// need not wait for the end.
 	Announcements io.Writer
+
+	dir string // of runs.jsonl, if the lines come from there and so have relative paths
 
 	mu         sync.Mutex          // guards the fields below
 	running    []Batch             // the scenarios in progress, oldest first
@@ -91,7 +94,16 @@ func (p *Progress) announce(run Run) {
 		return
 	}
 	p.signatures = append(p.signatures, run.Signature)
-	terminal.Println(p.Announcements, fmt.Sprintf("failed: %s, seed %d: %s", run.Name(), run.Seed, run.Signature))
+
+	var text strings.Builder
+	fmt.Fprintf(&text, "failed: %s, seed %d: %s\n", run.Name(), run.Seed, run.Signature)
+	if len(p.signatures) == 1 {
+		if run.Report != "" && !filepath.IsAbs(run.Report) {
+			run.Report = filepath.Join(p.dir, run.Report)
+		}
+		writeDetails(&text, Group{Runs: []Run{run}}, factLines)
+	}
+	terminal.Println(p.Announcements, strings.TrimSpace(text.String()))
 }
 
 // String describes the lines so far.
@@ -120,7 +132,7 @@ func ShowProgress(dir string, stderr io.Writer) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	stopShowing := terminal.ShowProgress(stderr, follow(f, &Progress{Announcements: stderr}))
+	stopShowing := terminal.ShowProgress(stderr, follow(f, &Progress{Announcements: stderr, dir: dir}))
 	return func() {
 		stopShowing()
 		f.Close()

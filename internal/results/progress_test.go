@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
 func TestProgress(t *testing.T) {
@@ -23,4 +25,14 @@ func TestProgress(t *testing.T) {
 	p.Total = 9
 	require.Equal(t, "1 of 9 scenarios; 3 runs, 2 failed", describe())
 	require.Equal(t, "failed: election/A, seed 2: One Vote\n", news.String())
+}
+
+func TestOnlyTheFirstFailureIsAnnouncedInFull(t *testing.T) {
+	var news strings.Builder
+	p := &Progress{Announcements: &news, dir: "/results"}
+	for _, name := range []string{"first", "second"} {
+		failure := &rules.Failure{What: []string{name + " fact"}}
+		p.Add(Line{Found: &Run{Signature: name, Failure: failure, Report: "a/report.md", Replay: "again"}})
+	}
+	require.Regexp(t, `(?s)first fact.*report: /results/a/report.md.*replay: again\nfailed: .*second\n$`, news.String())
 }

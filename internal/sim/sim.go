@@ -60,6 +60,8 @@ type Config struct {
 	Watch func(trace.Event)
 	// Progress, if not nil, gets the virtual time about ten times per real second, outside of the bubble.
 	Progress func(now time.Duration)
+	// ClientPrinted, if not nil, gets each line that the client process of a program prints.
+	ClientPrinted func(at time.Duration, line string)
 	// Limits are the limits for real time and memory.
 	Limits bubble.Limits
 	// Date is what the wall clocks of simulated machines show at the start.
@@ -283,3 +285,10 @@ func (s *Sim) LastShown(replica int) rules.State {
 
 // Members returns the latest configuration that any replica has applied before this instant.
 func (s *Sim) Members() raftiface.Membership { return rules.Ask(s.observer, (*rules.Checker).Members) }
+
+// LogClient passes a line to [Config.ClientPrinted].
+func (s *Sim) LogClient(line string) {
+	if s.config.ClientPrinted != nil {
+		s.config.ClientPrinted(s.Now(), line)
+	}
+}

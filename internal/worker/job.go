@@ -1,5 +1,6 @@
-// Package worker runs the seeds of a scenario. It gets a [Job] and gives an [Answer] for each run. It writes no files,
-// and it does not know who asked: package driver decides what runs, and reports the answers.
+// Package worker runs the seeds of a scenario. It gets a [Job] and gives an [Answer] for each run. It writes no files
+// except for the logs of a run in progress, and it does not know who asked: package driver decides what runs, and
+// reports the answers.
 //
 // A worker runs in the process of its driver, or in a process of its own. Such a process has its job in an environment
 // variable, and writes its answers to a pipe. See [Assigned].
@@ -28,6 +29,8 @@ type Job struct {
 
 	// Contents puts the contents of messages into the trace.
 	Contents bool `json:",omitempty"`
+	// LogDir, if not "", has the logs of each run for as long as it is in progress.
+	LogDir string `json:",omitempty"`
 	// KeepPassed asks for the details of runs that pass, too.
 	KeepPassed bool `json:",omitempty"`
 	// IsReplay says that the last seed has failed before. Its answer has all details, with the contents of messages.

@@ -44,6 +44,8 @@ type Worker struct {
 	searchTime time.Duration     // see [Job.SearchTime]
 	isRerun    bool              // see [Job.IsReplay]
 
+	clientPrinted func(time.Duration, string) // see [sim.Config.ClientPrinted]
+
 	isSearching   bool // the runs vary a failure that is already confirmed
 	padsSnapshots bool // see [sim.Config.PadsSnapshots]
 }
@@ -104,6 +106,12 @@ var tuneGC = sync.OnceFunc(func() {
 
 // runFirstTime runs a seed for the first time.
 func (w Worker) runFirstTime(job Job, seed uint64, quota Quota) Answer {
+	if job.LogDir != "" && !job.StreamEvents {
+		logging, remove := w.withLiveLogs(job.LogDir, seed)
+		defer remove()
+		w = logging
+	}
+
 	e := w.Execute(job.Options, seed, job.Contents)
 	needsDetails := job.KeepPassed
 	if f := e.Run.Failure; f != nil {
@@ -266,8 +274,9 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 	return w.system.Play(w.t, sc, sim.Config{
 		Scenario: w.name, Seed: seed, ChoiceSalt: w.choiceSalt(), Date: date, Changes: changes, Without: w.without,
 		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress, PadsSnapshots: w.padsSnapshots,
-		Variation: o.Variation,
-		Limits:    bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
+		Variation:     o.Variation,
+		Limits:        bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
+		ClientPrinted: w.clientPrinted,
 	})
 }
 

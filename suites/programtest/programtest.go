@@ -34,8 +34,10 @@ func Run(t *testing.T, p programiface.Program) {
 
 	test := gotest.Test{
 		System: build(t, p),
-		// A program has its own deterministic runtime, so the advice to use raftcheck exact does not apply.
-		Adjust: func(plan *driver.Plan) { plan.DeterminismAdvice = "" },
+		Adjust: func(plan *driver.Plan) {
+			plan.DeterminismAdvice = "" // A program has its own deterministic runtime, and needs no raftcheck exact.
+			plan.LiveLogs = true
+		},
 	}
 	test.RunSuites(t, catalog.Program(p))
 }

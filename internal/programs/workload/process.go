@@ -64,7 +64,10 @@ func (p *Process) Start() {
 		Synced:   ignore,
 		Affected: ignore,
 		Received: p.receive,
-		Printed:  func(line string) { p.Log.Add(p.sim.Now(), line) },
+		Printed: func(line string) {
+			p.Log.Add(p.sim.Now(), line)
+			p.sim.LogClient(line)
+		},
 		Exited: func(exit machine.Exit) {
 			p.host().Kill()
 			p.sim.Report(p.exitFailure(exit))

@@ -47,6 +47,9 @@ const usage = "raftcheck lab [flags] DIRECTORY   (such as ~/6.5840/src)"
 // moreTime is the time for further seeds after a pass. A scenario shows many bugs only with some of its seeds.
 const moreTime = 30 * time.Second
 
+// defaultFailingTime is how long a test goes on if it fails. A student fixes one bug at a time anyway.
+const defaultFailingTime = 30 * time.Second
+
 // The first parts of the labs. Part A is only about elections. In both, a Raft does not
 // persist anything yet.
 const partA, partB = "A", "B"
@@ -57,6 +60,7 @@ type options struct {
 	part string
 	// isPartFound means that the checkout has shown its part. Then the scenarios for a single server run, too.
 	isPartFound bool
+	all         bool
 	race        bool
 	grade       bool
 	// container says that something else than raftcheck protects the machine.
@@ -79,6 +83,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	o.Define(flags)
 	o.Services = true
 	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")
+	flags.BoolVar(&o.all, "all", false, "run all scenarios; otherwise a failing test stops after about 30 seconds")
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
 	flags.BoolVar(&o.grade, "grade", false, "write a score to results.json, and run the code in a sandbox")
 	flags.BoolVar(&o.container, "container", false, "this is a container, so -grade needs no sandbox")
@@ -115,6 +120,14 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	}
 	o.OneSeed = o.grade
 	return o, o.explainPart(o.Check(o.isInPart))
+}
+
+// failingTime returns [launch.Target.FailingTime].
+func (o *options) failingTime() time.Duration {
+	if o.all || o.grade || o.IsSet("seeds") || o.IsSet("run") {
+		return 0
+	}
+	return defaultFailingTime
 }
 
 // isInPart reports whether a Raft can pass a scenario after the part of the lab that is tested.
@@ -265,13 +278,15 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Worker: func(scenario string) []string {
 			return append(b.testCommand(), gotest.WorkerArgs(testName+"/"+scenario)...)
 		},
-		OwnDir:   true, // the code may create files where it runs, and other runs must not see them
-		Environ:  b.environ,
-		Origin:   saved.Origin{FrontEnd: saved.Lab, Path: saved.RelativePath(o.dir), Flags: o.replayFlags()},
-		Args:     []string{o.dir},
-		Skipped:  skipped,
-		Excludes: profile.Excludes,
-		Graded:   o.grade,
+		OwnDir:      true, // the code may create files where it runs, and other runs must not see them
+		Environ:     b.environ,
+		Origin:      saved.Origin{FrontEnd: saved.Lab, Path: saved.RelativePath(o.dir), Flags: o.replayFlags()},
+		Args:        []string{o.dir},
+		Skipped:     skipped,
+		Excludes:    profile.Excludes,
+		Graded:      o.grade,
+		RunsAll:     o.all,
+		FailingTime: o.failingTime(),
 		Notes: func(r *results.Results) []string {
 			if o.part != partA && commitsNothing(r) {
 				return append(notes,

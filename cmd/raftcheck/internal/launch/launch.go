@@ -46,6 +46,10 @@ type Target struct {
 
 	// Graded makes the result of each scenario independent of other scenarios, and of the number of processors.
 	Graded bool
+	// FailingTime, if not 0, is the real time after which the remaining runs are left out if one has failed.
+	FailingTime time.Duration
+	// RunsAll is [driver.Plan.RunsAll].
+	RunsAll bool
 	// Declare is [driver.Plan.Declare].
 	Declare func(raftiface.KnownIssue) string
 
@@ -167,6 +171,10 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	}
 	plan.Origin = e.target.Origin
 	plan.InputFiles = e.target.InputFiles
+	plan.RunsAll = e.target.RunsAll
+	plan.Cutoff = e.reporter.cutoff.reached
+	plan.LiveLogs = f.Program != nil
+	plan.KeepPassed = !e.target.Graded && (plan.IsSingleScenario || plan.IsSeedGiven && f.Program != nil)
 	plan.Declare = e.target.Declare
 	plan.Suites = catalog.Rafts()
 	if f.Program != nil {

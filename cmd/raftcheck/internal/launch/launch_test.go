@@ -154,6 +154,17 @@ func TestEarlyStop(t *testing.T) {
 	require.Contains(t, out, "\nFAILED: 1 cause in 3 scenarios. 0 passed.\n")
 }
 
+func TestFailingTime(t *testing.T) {
+	target := Target{Verbose: true, FailingTime: time.Nanosecond}
+	const secondHangs = `case "$RAFTCHECK_JOB" in *BasicAgree*) exit 3;; *) exec sleep 1000; esac`
+	exit, out := execute(t, target, secondHangs, "-run", "agreement/BasicAgree|agreement/Count")
+	require.Equal(t, cli.Failed, exit, out)
+	require.Contains(t, out, "Left out, because a failing test stops after 1ns unless you add -all: agreement/Count")
+
+	exit, out = execute(t, target, answer(`,"Last":true`), "-run", "agreement/BasicAgree")
+	require.Equal(t, cli.Passed, exit, out)
+}
+
 func TestCostsNameNoOption(t *testing.T) {
 	script := answer(`,"Last":true,"failure":{"property":"Efficiency"}`)
 	_, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")

@@ -25,6 +25,7 @@ type reporter struct {
 	target   Target
 	dir      string // for results
 	progress results.Progress
+	cutoff   cutoff
 
 	mu     sync.Mutex
 	stdout io.Writer
@@ -32,7 +33,7 @@ type reporter struct {
 }
 
 func newReporter(target Target, stdout io.Writer) *reporter {
-	r := &reporter{target: target, stdout: stdout}
+	r := &reporter{target: target, stdout: stdout, cutoff: newCutoff(target.FailingTime)}
 	r.progress.Announcements = r
 	return r
 }
@@ -45,6 +46,14 @@ func (r *reporter) Report(line results.Line, _ string) {
 		line.Run = &withoutOption
 	}
 	r.progress.Add(line)
+	switch run := cmp.Or(line.Run, line.Found); {
+	case run == nil:
+	case run.Failed():
+		r.cutoff.arm()
+	case run.Failure == nil && run.Report != "":
+		terminal.Println(r, "logs: "+filepath.Dir(run.Report))
+	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.err = cmp.Or(r.err, results.Append(r.dir, line))

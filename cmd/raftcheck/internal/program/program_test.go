@@ -50,6 +50,24 @@ func TestUserWithoutGo(t *testing.T) {
 		require.Regexp(t, `(?s)a second run made the same \d+ system calls.*2 runs with seeds 1 to 2`, output)
 		run(t, cli.NotChecked, right, "raftcheck report out/1")
 	})
+	t.Run("harmless edits leave the run as it is", func(t *testing.T) {
+		edited := strings.Repeat("# a comment\n", 500) + strings.Replace(right, "exec ", "echo hello; exec ", 1) +
+			"version: abc\nknown: [{property: Recovery, pattern: no such file, reason: none}]\n"
+		const restarts = "raftcheck program -run Restarts -seed 2"
+		require.Contains(t, run(t, cli.Passed, right, restarts+" -o before my.yaml"), "logs: ")
+		run(t, cli.Passed, edited, "cp my.yaml other.yaml; PATH=/opt/a:/opt/b:$PATH "+restarts+` -o after other.yaml
+			grep hello after/*/replicas.log
+			cmp before/*/history.jsonl after/*/history.jsonl`)
+	})
+	t.Run("an interrupted run leaves its logs", func(t *testing.T) {
+		output := run(t, cli.Passed, strings.Replace(right, "exec ", "echo hello; exec ", 1), `
+			raftcheck program -run PowerLosses -seed 1 -o live my.yaml &
+			until grep -qs hello live/running-*/seed1-replicas.log; do kill -0 $!; done
+			kill $!
+			wait
+			grep hello live/running-*/seed1-replicas.log`)
+		require.Contains(t, output, "the logs of the interrupted runs are in ")
+	})
 	t.Run("a short time leaves the default seed", func(t *testing.T) {
 		testenv.Long(t, "it is one more run in Python")
 		require.Contains(t, run(t, cli.Passed, right, noFaults+" -for 1ns"), "1 run with seed 1")
