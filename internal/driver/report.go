@@ -154,6 +154,7 @@ func (s *task) reportShrunk(ctx context.Context, smaller *worker.Shrunk, wholeDi
 
 	r := shrunk.alone(*a)
 	err := shrunk.writeDir(dir, &r,
+		markdown.Section{Title: "Shrinking", Text: smaller.Summary},
 		markdown.Section{Title: "Events", Text: strings.Join(smaller.Events, "\n")},
 		markdown.Section{Title: runfile.ScheduleName, Text: string(a.Details.Files[runfile.ScheduleName])})
 	text := fmt.Sprintf("%s, in %.1f s\n  replay:    %s\n  report:    %s",

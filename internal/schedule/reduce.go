@@ -14,17 +14,20 @@ import (
 // run still fails. It ends when no part can be removed, or when the time is over.
 func (s Schedule) reduce(r scenario.Reduction) scenario.Reduced {
 	d := &reducer{Reduction: r, best: s}
+	d.tryTypical()
 	d.truncate(r.Failure.At)
 	d.round()
+	isUnfinished := d.IsOutOfTime() // The random search below uses up any time that is left.
 	d.reduceRandomly()
 	d.shortenActions()
-	return scenario.Reduced{
-		Scenario: d.best.Scenario(),
-		Content:  d.best.Encode(),
-		Summary: fmt.Sprintf("from %d replicas, %d actions and %d operations to %d, %d and %d, in %d runs",
-			s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions),
-			len(d.best.Operations), d.runs),
+
+	summary := fmt.Sprintf("from %d replicas, %d actions and %d operations to %d, %d and %d, in %d runs",
+		s.Replicas, len(s.Actions), len(s.Operations), d.best.Replicas, len(d.best.Actions),
+		len(d.best.Operations), d.runs)
+	if isUnfinished {
+		summary += " (the time limit ended the search, so some of these may not matter)"
 	}
+	return scenario.Reduced{Scenario: d.best.Scenario(), Content: d.best.Encode(), Summary: summary}
 }
 
 // These durations limit how finely the reducer divides time.

@@ -134,3 +134,26 @@ func TestReduceTriesOtherSeeds(t *testing.T) {
 	_, fails := dependsOnSeed(small)
 	require.True(t, fails)
 }
+
+// TestReduceTriesTypicalSchedulesFirst has a program that loses data when all servers are killed, and time for only a
+// few runs.
+func TestReduceTriesTypicalSchedulesFirst(t *testing.T) {
+	s := Schedule{System: Program, Replicas: 3, Clients: 4, Length: Moment(time.Minute)}
+	for i := range 30 {
+		at := Moment(i) * Moment(time.Second)
+		s.Actions = append(s.Actions, Action{At: at, Do: Kill, Replica: new(Target(i % 3))})
+	}
+	runs := 0
+	reduced := s.reduce(scenario.Reduction{
+		Failure:     rules.Failure{At: time.Minute},
+		IsOutOfTime: func() bool { return runs >= 2 },
+		Fails: func(sc scenario.Scenario) *rules.Result {
+			runs++
+			if hasFaults := sc.Reduce != nil; !hasFaults {
+				return nil
+			}
+			return &rules.Result{Failure: &rules.Failure{At: time.Minute}}
+		},
+	})
+	require.Contains(t, reduced.Summary, "to 3, 3 and 0, in 2 runs (the time limit ended the search")
+}
