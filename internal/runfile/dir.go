@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/process"
 )
 
 // The files in the directory of a run.
@@ -84,4 +86,18 @@ func ReadFile(path string) ([]byte, error) {
 			path, maxFile>>20, info.Mode(), info.Size())
 	}
 	return os.ReadFile(path)
+}
+
+// replayDir matches a command up to the directory of raftcheck replay, and captures that word.
+var replayDir = regexp.MustCompile(`^(?:'[^']*'|\\'|[^'])*? replay ((?:'[^']*'|\\'|[^ '])+)`)
+
+// Relocate returns a replay command for a run whose files are now in dir, such as after a download. A command that
+// names no directory stays as it is.
+func Relocate(command, dir string) string {
+	match := replayDir.FindStringSubmatchIndex(command)
+	dir, err := filepath.Abs(dir)
+	if match == nil || err != nil || !process.IsSimpleCommand(command) {
+		return command
+	}
+	return command[:match[2]] + process.ShellQuote(dir) + command[match[3]:]
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -194,6 +195,9 @@ func Read(path string) (*File, error) {
 	}
 	if f.Schema != Schema {
 		return nil, fmt.Errorf("runfile: %s: the schema is %q, want %q", path, f.Schema, Schema)
+	}
+	if f.Failure != nil {
+		f.Replay = Relocate(f.Replay, filepath.Dir(path))
 	}
 	return &f, nil
 }
