@@ -19,6 +19,9 @@
 // for a smaller scenario that fails in the same way. If the run does not fail there, the driver reruns the runs before
 // it as well: package variables and pools may keep data between runs.
 //
+// Then the driver measures how many variations of the run fail (variations.go), and saves that with the failure. It
+// runs them again to confirm a fix for raftcheck replay (saved.go), and to check a regression (regression.go).
+//
 // # Processes
 //
 // The goroutines of a run take turns, and they are faster on one CPU than on several. So the driver distributes

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -20,6 +21,8 @@ import (
 type Task struct {
 	Suite    string
 	Scenario scenario.Scenario
+	// Regression, if not nil, is the source of Suite and Scenario.
+	Regression *saved.Regression
 	// ID names the task for [Workers.Command] and [Reporter.Command].
 	ID string
 	// Test names it in the results. See [results.Run].
@@ -113,7 +116,12 @@ func (d *Driver) reasonToOmit(t Task) error {
 }
 
 // Skipped returns why the implementation cannot run a task, or nil if it can.
-func (d *Driver) Skipped(t Task) *results.Skipped { return Skipped(d.impl, t.Suite, t.Scenario) }
+func (d *Driver) Skipped(t Task) *results.Skipped {
+	if t.Regression != nil {
+		t.Scenario.Name = t.Regression.Name
+	}
+	return Skipped(d.impl, t.Suite, t.Scenario)
+}
 
 // ErrSeeds is returned by [Driver.Run] if the user edits a run ([worker.Options.Change]) but selects several seeds.
 var ErrSeeds = errors.New("changes name events of one run")
@@ -131,6 +139,9 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 	}
 
 	s := d.newTask(t)
+	if t.Regression != nil {
+		s.asRegression(t.Regression)
+	}
 	if d.plan.Socket != "" {
 		return s.serve(ctx, first)
 	}

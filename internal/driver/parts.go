@@ -166,6 +166,7 @@ func (s *task) executionOfExit(seed uint64, exit exit) worker.Execution {
 func (s *task) answerForExit(ctx context.Context, seed uint64, exit exit, wall time.Duration) worker.Answer {
 	e := s.executionOfExit(seed, exit)
 	e.Run.Wall = wall
+	e.Run.Variation = s.options.Variation
 
 	// The trace died with the process. Recover it for the first exit, unless the run hung and would take as long again.
 	hung := e.Run.Failure.Property == rules.ContractStuck

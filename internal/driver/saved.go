@@ -142,6 +142,9 @@ func (s *task) topUp(ctx context.Context, request *saved.Request, o *saved.Outco
 // DefaultConfirmTime is how long a replay may run variations to confirm a fix, unless the user chooses a time.
 const DefaultConfirmTime = 3 * time.Minute
 
+// minConfirmTime lets cheap variations continue beyond the necessary number, to catch a fix that only makes a bug rare.
+const minConfirmTime = 2 * time.Second
+
 // confirm runs variations until one fails, enough have passed, or the time is over.
 func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, DefaultConfirmTime))
@@ -151,6 +154,8 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 		last = saved.MinVariations
 	}
 
+	var failed *run
+	began := time.Now()
 	for r, err := range s.variations(ctx, f.Seed, 1, last) {
 		if err != nil {
 			return err
@@ -158,18 +163,31 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 		// Only the property is compared, because an edit can change the line number in a signature.
 		countVariation(&o.Now, r.Run, r.Failure != nil && r.Failure.Property == f.Property)
 		if r.IsViolation() {
-			if r.Details == nil {
-				return errNoDetails
-			}
-			s.options.Variation = r.Variation
-			o.Variation = &r.Run
-			o.Text = r.Details.Text
-			return s.keep(&r)
+			failed = &r
+			break
 		}
-		if o.IsFixed() || o.Now.Failed > 0 {
+		if o.IsFixed() && time.Since(began) >= minConfirmTime || o.Now.Failed > 0 {
 			break
 		}
 	}
+	if failed == nil {
+		return nil
+	}
+	return s.keepVariation(ctx, failed, o)
+}
+
+// keepVariation saves a variation as a new failure. It gets its own failure rate, which a partial fix has lowered.
+func (s *task) keepVariation(ctx context.Context, r *run, o *saved.Outcome) error {
+	if r.Details == nil {
+		return errNoDetails
+	}
+	s.options.Variation = r.Variation
+	if err := s.keep(r); err != nil {
+		return err
+	}
+	o.Variation = &r.Run
+	o.Text = r.Details.Text
+	s.measureBriefly(ctx, r.Run, filepath.Dir(r.Report))
 	return nil
 }
 

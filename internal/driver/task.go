@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -18,10 +19,11 @@ import (
 type task struct {
 	worker.Case
 	*Driver
-	id       string // [Task.ID]
-	test     string // [Task.Test]
-	workers  Workers
-	reporter Reporter
+	id         string // [Task.ID]
+	test       string // [Task.Test]
+	workers    Workers
+	reporter   Reporter
+	regression *saved.Regression // or nil
 
 	options worker.Options // the plan's, also ignoring the invariants that several earlier scenarios violated
 	logDir  string         // see [worker.Job.LogDir]
@@ -172,6 +174,13 @@ func (s *task) job(first, seeds uint64) worker.Job {
 
 // runs runs seeds and yields their runs in order. An error is the last value.
 func (s *task) runs(ctx context.Context, first, seeds uint64) iter.Seq2[run, error] {
+	if s.regression != nil {
+		return func(yield func(run, error) bool) {
+			if r, err := s.runRegression(ctx, first); ctx.Err() == nil {
+				yield(r, err)
+			}
+		}
+	}
 	if seeds == untilOutOfTime {
 		seeds = math.MaxUint64 - first
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/terminal"
@@ -131,9 +132,29 @@ func (s *driverSession) Run(t *testing.T, suite scenario.Suite) {
 				context.Cause(interruptContext), sc.Name)})
 			break
 		}
-		t.Run(sc.Name, func(t *testing.T) { s.runScenario(t, suite.Name, sc) })
+		t.Run(sc.Name, func(t *testing.T) { s.runTask(t, driver.Task{Suite: suite.Name, Scenario: sc, ID: t.Name()}) })
 	}
 	s.record(t, results.Line{Finished: batch})
+}
+
+// RunRegressions implements [session].
+func (s *driverSession) RunRegressions(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string) {
+	t.Helper()
+	if flags.Schedule != "" || flags.Change != "" || flags.each > 0 {
+		return
+	}
+	regressions, err := saved.Regressions(packageDir, suites)
+	if err != nil {
+		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
+	}
+	for _, r := range regressions {
+		if len(selectScenarios(t, r.Suite, []scenario.Scenario{{Name: r.Name}})) == 0 {
+			continue
+		}
+		id := parentOf(r.Suite) + "/" + r.Scenario.Name
+		task := driver.Task{Suite: r.Suite, Scenario: r.Scenario, Regression: &r, ID: id}
+		t.Run(r.Name, func(t *testing.T) { s.runTask(t, task) })
+	}
 }
 
 // selectScenarios returns the scenarios of a suite that -raft.run selects.
@@ -152,18 +173,19 @@ func selectScenarios(t *testing.T, suite string, all []scenario.Scenario) []scen
 	})
 }
 
-// runScenario is the subtest of a scenario.
-func (s *driverSession) runScenario(t *testing.T, suite string, sc scenario.Scenario) {
-	if sc.Name == schedule.FileScenario {
+// runTask is the subtest of a scenario or a regression. It gives the task its workers and its reporter.
+func (s *driverSession) runTask(t *testing.T, task driver.Task) {
+	if task.Scenario.Name == schedule.FileScenario {
 		s.hasRunSchedule = true
 	}
 
 	r := &reporter{t: t, session: s}
-	task := driver.Task{Suite: suite, Scenario: sc, ID: t.Name(), Test: nameOf(t), Reporter: r}
+	task.Test = nameOf(t)
+	task.Reporter = r
 	task.Workers.Command = workerCommand
 	task.Workers.Observe = s.progress.Observe
 	if !flags.isolate {
-		here := worker.New(t, s.test.System, suite, sc)
+		here := worker.New(t, s.test.System, task.Suite, task.Scenario)
 		here.Observe = s.progress.Observe
 		task.Workers.InProcess = here.Run
 	}

@@ -42,7 +42,7 @@ func (c Counts) validate() error {
 
 // IsWellMeasured reports whether further variations of the buggy code would hardly make a fix cheaper to confirm.
 func (c Counts) IsWellMeasured() bool {
-	return c.Failed >= enoughFailures && c.Checked() >= MinVariations
+	return c.Failed >= enoughFailures
 }
 
 // PassesToConfirm returns how many variations must pass, while none fails, to confirm the fix of a bug with these
@@ -59,4 +59,16 @@ func (c Counts) PassesToConfirm() (passes int, ok bool) {
 		}
 	}
 	return 0, false
+}
+
+// variationsToDetect returns how many variations a regression runs for a bug with these counts.
+func (c Counts) variationsToDetect() int {
+	const (
+		expectedFailures = 5 // The chance of seeing none is then below 1%.
+		limit            = 200
+	)
+	if c.Failed == 0 {
+		return MinVariations
+	}
+	return min(expectedFailures*c.Checked()/c.Failed, limit)
 }

@@ -34,8 +34,7 @@ type Suite struct {
 	About string
 	// Scenarios run in order, each with a new cluster.
 	Scenarios []Scenario
-	// Pinned, if not nil, returns the scenarios that replay saved schedules with fixed seeds. If schedule is not "", it
-	// is the path of a further schedule to include.
+	// Pinned, if not nil, returns the scenario for the schedule at a path, with its fixed seed. For "" it returns none.
 	Pinned func(schedule string) ([]Scenario, error)
 }
 

@@ -1,10 +1,7 @@
 package schedule
 
 import (
-	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/combination"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -115,30 +112,7 @@ func (s Schedule) Scenario() scenario.Scenario {
 	return sc
 }
 
-// Pinned is [scenario.Suite.Pinned] for a Raft. It returns the regressions of the package under test, and then the
-// schedule in a file, unless the path is "".
-func Pinned(file string) (scenarios []scenario.Scenario, err error) {
-	paths, err := filepath.Glob("testdata/regressions/*.json")
-	if err != nil {
-		return nil, fmt.Errorf("schedule: %w", err)
-	}
-
-	for _, path := range paths {
-		s, err := ReadFile(path, Raft)
-		if err != nil {
-			return nil, err
-		}
-		sc := s.Scenario()
-		sc.Name = "regression-" + strings.ReplaceAll(strings.TrimSuffix(filepath.Base(path), ".json"), " ", "-")
-		scenarios = append(scenarios, sc)
-	}
-
-	scheduled, err := Raft.Scheduled(file)
-	return append(scenarios, scheduled...), err
-}
-
-// Scheduled is [scenario.Suite.Pinned] for a system without regressions. It returns the schedule in a file, unless the
-// path is "".
+// Scheduled is [scenario.Suite.Pinned] for a system. It returns the schedule in a file, unless the path is "".
 func (system System) Scheduled(path string) ([]scenario.Scenario, error) {
 	if path == "" {
 		return nil, nil

@@ -66,6 +66,6 @@
 //	{"at":"0s","do":"combine","factors":{"log":"long-conflict","catch_up":"snapshot","members":"stable",
 //		"backlog":"lost","step":"after-save","fault":"crash","end":"victim","duty":"lead","seed":1}}
 //
-// The files in testdata/regressions are schedules that failed once. They run first, in this
-// package and in every other package that runs the suite.
+// The files in testdata/regressions are schedules that failed once. They run first, each with variations
+// of its timing. Every package that runs the suite can have such a directory.
 package chaos

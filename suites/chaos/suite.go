@@ -10,5 +10,5 @@ var Suite = scenario.Suite{
 	Name:      "chaos",
 	About:     "Random clusters, clients and faults, generated from the seed.",
 	Scenarios: schedule.ForRafts(),
-	Pinned:    schedule.Pinned,
+	Pinned:    schedule.Raft.Scheduled,
 }

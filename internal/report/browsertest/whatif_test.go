@@ -105,7 +105,7 @@ func TestWhatIf(t *testing.T) {
 	require.Regexp(t, `^The failure at \S+ is gone. One Vote fails later`, text,
 		"the scenario crashes a voter in each round")
 	require.NotContains(t, text, "does not repeat")
-	require.Regexp(t, `Replay:\sgo test .* '-raft.change=\S+: skip crash \[1\]'`,
+	require.Regexp(t, `Replay:\sgo run .* replay .* '-change=\S+: skip crash \[1\]'`,
 		get[string](b, `document.querySelector(".changed").innerText`))
 
 	b.clickItem(original, `item.sign === "▶"`)

@@ -119,6 +119,9 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 		o.Options = o.Ignoring(rules.PersistBeforeReply)
 	}
 	o.OneSeed = o.grade
+	if !o.grade { // A submission must not choose its own tests.
+		o.RegressionsBase = o.dir
+	}
 	return o, o.explainPart(o.Check(o.isInPart))
 }
 

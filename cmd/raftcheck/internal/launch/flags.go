@@ -20,6 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/internal/worker"
@@ -38,14 +39,18 @@ type Flags struct {
 	// Program is the only suite to choose from, or nil.
 	Program *scenario.Suite
 
+	// RegressionsBase is the absolute path below which [saved.RegressionsDir] is, or "" to run no regressions.
+	RegressionsBase string
+
 	// OneSeed makes one seed the default of all scenarios.
 	OneSeed bool
 	// Lenient means that a part of Run may match only scenarios that the implementation does not support.
 	Lenient bool
 
-	pattern cli.Pattern
-	chosen  []suite
-	dir     *results.Dir
+	pattern     cli.Pattern
+	chosen      []suite
+	regressions []saved.Regression // whether chosen or not
+	dir         *results.Dir
 }
 
 // Define defines the flags.
@@ -76,6 +81,12 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 			continue
 		}
 		*path, err = filepath.Abs(*path)
+		if err != nil {
+			return err
+		}
+	}
+	if f.RegressionsBase != "" && f.Schedule == "" && f.Change == "" {
+		f.regressions, err = saved.Regressions(f.RegressionsBase, f.suites())
 		if err != nil {
 			return err
 		}
@@ -208,15 +219,13 @@ func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 		name, _ := f.scheduled()
 		return []suite{{name, []string{schedule.FileScenario}}}
 	}
-	possible := catalog.Rafts()
-	if f.Services {
-		possible = append(possible, catalog.Services()...)
-	}
-	if f.Program != nil {
-		possible = []scenario.Suite{*f.Program}
-	}
-	for _, s := range possible {
+	for _, s := range f.suites() {
 		available := suite{name: s.Name}
+		for _, r := range f.regressions {
+			if r.Suite == s.Name && may(r.Scenario) {
+				available.scenarios = append(available.scenarios, r.Name)
+			}
+		}
 		for _, sc := range s.Scenarios {
 			if may(sc) {
 				available.scenarios = append(available.scenarios, sc.Name)
@@ -225,6 +234,27 @@ func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 		all = append(all, available)
 	}
 	return all
+}
+
+// suites returns the suites to choose from.
+func (f *Flags) suites() []scenario.Suite {
+	switch {
+	case f.Program != nil:
+		return []scenario.Suite{*f.Program}
+	case f.Services:
+		return append(catalog.Rafts(), catalog.Services()...)
+	}
+	return catalog.Rafts()
+}
+
+// regression returns the regression with a name, or nil.
+func (f *Flags) regression(name string) *saved.Regression {
+	for _, r := range f.regressions {
+		if r.Name == name {
+			return &r
+		}
+	}
+	return nil
 }
 
 // Find returns the scenario with a full name, such as "election/ReElection". It may be the schedule in a file.

@@ -153,7 +153,7 @@ type task struct {
 	driver *driver.Driver
 }
 
-// tasks returns the chosen scenarios in order. each is [driver.Plan.Each].
+// tasks returns the chosen scenarios in order, regressions first. each is [driver.Plan.Each].
 func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	f := e.flags
 	plan := driver.Plan{
@@ -184,6 +184,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	if err != nil {
 		return nil, err
 	}
+	var regressions []task
 	for _, s := range f.chosen {
 		d := raft
 		if service, ok := e.target.Services[s.name]; ok {
@@ -197,6 +198,13 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 			id := s.name + "/" + name
 			t := driver.Task{Suite: s.name, ID: id, Test: id, Workers: e.workers(), Reporter: e.reporter}
 			t.Workers.Observe = e.reporter.progress.Observe
+			if r := f.regression(name); r != nil {
+				t.Regression = r
+				t.Scenario = r.Scenario
+				t.ID = r.Suite + "/" + r.Scenario.Name
+				regressions = append(regressions, task{t, d})
+				continue
+			}
 			if f.Program != nil {
 				t.Scenario, err = f.Program.Find(name, f.Schedule)
 			} else {
@@ -209,7 +217,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 		}
 		slices.SortStableFunc(all[before:], func(a, b task) int { return driver.CompareCost(a.Scenario, b.Scenario) })
 	}
-	return all, nil
+	return append(regressions, all...), nil
 }
 
 // skipped returns why a task does not run, or nil if it does.

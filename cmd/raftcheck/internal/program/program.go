@@ -85,6 +85,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	}
 
 	f.Program = &suite
+	f.RegressionsBase = filepath.Dir(name)
 	defer f.Close()
 	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
 		return cli.NotChecked, err

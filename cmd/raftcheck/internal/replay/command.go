@@ -29,12 +29,27 @@ func (r *replay) locate(ctx context.Context) error {
 		return errors.New("the test had flags of its own, which are not saved with a failure: repeat them after --")
 	case origin.FrontEnd == saved.GoTest:
 		return r.locatePackage(ctx)
-	case hasArgs:
+	case origin.FrontEnd == saved.Node && hasArgs:
 		return nil
 	case origin.FrontEnd == saved.Node:
 		return errors.New("want the node's command after --, because commands are not saved with a failure")
 	}
 
+	if !hasArgs {
+		if err := r.locatePath(); err != nil {
+			return err
+		}
+	}
+	r.base = r.args[0]
+	if origin.FrontEnd == saved.Program {
+		r.base = filepath.Dir(r.base)
+	}
+	return nil
+}
+
+// locatePath makes the saved path of a lab or a YAML file the argument.
+func (r *replay) locatePath() error {
+	origin := r.failure.Origin
 	path := origin.LocalPath()
 	if path == "" {
 		return fmt.Errorf("cannot find %s here: run this in your checkout, or give the path after --",
@@ -55,6 +70,7 @@ func (r *replay) locatePackage(ctx context.Context) error {
 	if json.Unmarshal(output, &found) != nil || found.ImportPath != name || found.Dir == "" {
 		return fmt.Errorf("go list does not find the package %s here: run this in its module", name)
 	}
+	r.base = found.Dir
 	return r.checkOwnCode(found.Dir)
 }
 

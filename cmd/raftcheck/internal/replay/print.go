@@ -2,6 +2,7 @@ package replay
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
@@ -51,7 +52,7 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 		return cli.Failed, fmt.Sprintf("FAILS DIFFERENTLY: %s is violated instead of %s. "+
 			"This may be the same bug or another one.", failed.Failure.Property, property)
 	case o.Variation != nil:
-		return cli.Failed, fmt.Sprintf("STILL FAILS: %s.", counts)
+		return cli.Failed, fmt.Sprintf("STILL FAILS: %s.\nContinue with the replay command above.", counts)
 	case failed != nil && isChanged:
 		return cli.Failed, "STILL FAILS with these changes."
 	case failed != nil:
@@ -66,7 +67,8 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 	case isChanged:
 		return cli.Passed, "PASSED with these changes. That says nothing about a fix."
 	case o.IsFixed():
-		return cli.Passed, fmt.Sprintf("FIXED: %s.", counts)
+		return cli.Passed, fmt.Sprintf("FIXED: %s.\nTo keep it as a regression test, copy %s into %s.",
+			counts, r.request.Dir, filepath.Join(r.base, saved.RegressionsDir))
 	}
 	return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the replay passes; %s.\n%s", counts, advise(o))
 }

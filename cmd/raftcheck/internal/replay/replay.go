@@ -31,6 +31,7 @@ type replay struct {
 	request saved.Request
 	failure *saved.Failure // with the user's -change among its options
 	args    []string       // those after --
+	base    string         // the directory that has the regressions of the system under test
 	out     string         // the new directory for the results, so that the saved ones stay as they are
 }
 

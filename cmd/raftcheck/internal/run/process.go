@@ -62,6 +62,10 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		f.Run = shortScenarios
 		f.Lenient = true
 	}
+	f.RegressionsBase, err = os.Getwd()
+	if err != nil {
+		return cli.NotChecked, err
+	}
 	defer f.Close()
 	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
 		return cli.NotChecked, err

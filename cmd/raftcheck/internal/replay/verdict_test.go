@@ -1,0 +1,62 @@
+package replay
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/saved"
+)
+
+func TestOnlyEvidenceConfirmsAFix(t *testing.T) {
+	same := &rules.Failure{Property: rules.OneVote}
+	other := &rules.Failure{Property: rules.NoPanic}
+	harness := &rules.Failure{Property: rules.Harness}
+	type outcome = saved.Outcome
+	for name, c := range map[string]struct {
+		exit int
+		edit func(*outcome)
+	}{
+		"fixed":             {cli.Passed, func(*outcome) {}},
+		"same failure":      {cli.Failed, func(o *outcome) { o.Run.Failure = same }},
+		"other failure":     {cli.Failed, func(o *outcome) { o.Run.Failure = other }},
+		"variation fails":   {cli.Failed, func(o *outcome) { o.Variation = &results.Run{Failure: other} }},
+		"no verdict":        {cli.NotChecked, func(o *outcome) { o.Run.Failure = harness }},
+		"excused":           {cli.NotChecked, func(o *outcome) { o.Run = results.Run{Failure: same, Excuse: "known"} }},
+		"variation excused": {cli.NotChecked, func(o *outcome) { o.Now.Failed = 1 }},
+		"not reached":       {cli.NotChecked, func(o *outcome) { o.Now = saved.Counts{Passed: 3, Unchecked: 99} }},
+		"rare before":       {cli.NotChecked, func(o *outcome) { o.Before.Failed = 2 }},
+		"not measured":      {cli.NotChecked, func(o *outcome) { o.Before = saved.Counts{} }},
+	} {
+		o := &outcome{Before: saved.Counts{Failed: 14, Passed: 6}, Now: saved.Counts{Passed: 20}}
+		c.edit(o)
+		r := replay{failure: &saved.Failure{Property: same.Property}}
+		exit, text := r.verdict(o)
+		require.Equal(t, c.exit, exit, "%s: %s", name, text)
+	}
+}
+
+func TestDownloadedCodeDoesNotRun(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, results.Append("download"))
+	require.NoError(t, os.WriteFile("download/evil.yaml", nil, 0o666))
+	for want, origin := range map[string]saved.Origin{
+		"among the results": {FrontEnd: saved.Program, Path: "download/evil.yaml"},
+		"cannot find src":   {FrontEnd: saved.Lab, Path: "src"},
+		"node's command":    {FrontEnd: saved.Node},
+		"package std":       {FrontEnd: saved.GoTest, Package: "std"},
+	} {
+		f := saved.Failure{Origin: origin, Tasks: []string{"a/B"}, Suite: "a", Scenario: "B", Property: rules.OneVote}
+		require.NoError(t, runfile.WriteDir("download/run", map[string][]byte{runfile.ReplayName: f.Encode()}))
+
+		var output strings.Builder
+		require.Equal(t, cli.NotChecked, Main(t.Context(), []string{"download/run"}, &output, &output))
+		require.Contains(t, output.String(), want)
+	}
+}

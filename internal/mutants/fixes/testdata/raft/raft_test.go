@@ -1,0 +1,9 @@
+package raft
+
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/suites"
+)
+
+func TestRaft(t *testing.T) { suites.Run(t, Implementation()) }
