@@ -63,8 +63,9 @@ func TestKillLeavesDataUnsynced(t *testing.T) {
 	}
 	contents, losses := outcomes(killed)
 	assert.Equal(t, []string{"a=", "a=.", "a=x"}, contents)
-	assert.Equal(t, []string{"1 of 1 unsynced bytes of a (by save.go:2); " +
-		"the process ended before a sync, and the next process did not sync what it found"}, losses)
+	const lost = "1 of 1 unsynced bytes of a (by save.go:2); " +
+		"the process ended before a sync, and the next process did not sync what it found. The file "
+	assert.Equal(t, []string{lost + "has 1 bytes, now with zeros at offset 0", lost + "is cut to 0 bytes"}, losses)
 
 	contents, losses = outcomes(func(d *Disk) { killed(d); d.Lookup("a").SyncData() })
 	assert.Equal(t, []string{"a=x"}, contents)
@@ -104,7 +105,7 @@ func TestFailedSync(t *testing.T) {
 	})
 	assert.Equal(t, []string{"a=."}, contents)
 	const want = "1 of 1 unsynced bytes of a; a sync (by sync.go:3) failed, and later ones do not write them again"
-	assert.Equal(t, []string{want}, losses)
+	assert.Equal(t, []string{want + ". The file has 1 bytes, now with zeros at offset 0"}, losses)
 }
 
 func TestSparedChangesSurvive(t *testing.T) {

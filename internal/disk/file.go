@@ -54,6 +54,12 @@ func (c content) put(at int64, data []byte) {
 	copy(page[at%PageSize:], data)
 }
 
+// isZero reports whether n bytes within one page are all zero.
+func (c content) isZero(at int64, n int) bool {
+	page := c[at/PageSize]
+	return page == nil || bytes.Count(page[at%PageSize:][:n], []byte{0}) == n
+}
+
 // cut clears the content after an offset.
 func (c content) cut(at int64) {
 	for page, data := range c {
@@ -298,6 +304,9 @@ func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
 
 	if first != nil {
 		loss.Lost = max(loss.Lost, min(loss.Unsynced, f.length-f.durableLength))
+		loss.Offset = first.at
+		loss.Length = f.durableLength
+		loss.IsZeroed = f.durable.isZero(first.at, len(first.data))
 		loss.Caller = first.caller
 		loss.Killed = first.kills < f.disk.kills
 		loss.Rule = NeedsFileSync

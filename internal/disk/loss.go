@@ -74,6 +74,9 @@ type Loss struct {
 	Killed bool   // A process made the change before a [Disk.Kill], and no later process has synced it.
 
 	Lost, Unsynced int64  // numbers of bytes, for the kind Write
+	Offset         int64  // of the first lost write
+	Length         int64  // of the file after the power loss
+	IsZeroed       bool   // the file now has only zeros in place of that write
 	FailedSync     Caller // for the rules SyncFailed and CloseFailed
 }
 
@@ -103,7 +106,21 @@ func (l Loss) String() string {
 	if l.Killed && l.Rule != SyncFailed && l.Rule != CloseFailed {
 		why = "the process ended before a sync, and the next process did not sync what it found"
 	}
+	if l.Op.Kind == Write {
+		why += ". " + l.describeRemains()
+	}
 	return what + by(l.Caller) + "; " + why
+}
+
+// describeRemains says what a reader finds in place of the first lost write.
+func (l Loss) describeRemains() string {
+	switch {
+	case l.Offset >= l.Length:
+		return fmt.Sprintf("The file is cut to %d bytes", l.Length)
+	case l.IsZeroed:
+		return fmt.Sprintf("The file has %d bytes, now with zeros at offset %d", l.Length, l.Offset)
+	}
+	return fmt.Sprintf("The file has %d bytes, with older data at offset %d", l.Length, l.Offset)
 }
 
 func by(c Caller) string {
