@@ -47,12 +47,13 @@ func wrongResult(read *Operation, known, all History) *Contradiction {
 	case !isClear || o.bases == nil:
 		return nil
 	case o.repeated() != nil:
-		return DuplicateWrite.of(o.repeated().label()+" took effect twice, as "+answer, o.repeated(), read)
+		write := o.repeated()
+		return DuplicateWrite.of(write.label()+" took effect twice, as "+answer, write, read).about(write)
 	}
 	twice := func(write, between, earlier *Operation) *Contradiction {
 		claim := fmt.Sprintf("%s took effect twice: #%d saw it before %s, and #%d after it",
 			write.label(), earlier.ID, between.label(), read.ID)
-		return DuplicateWrite.of(claim, write, earlier, between, read)
+		return DuplicateWrite.of(claim, write, earlier, between, read).about(write)
 	}
 	base := o.bases[len(o.bases)-1]
 	if write, earlier := o.appendBeforeBase(wrote); write != nil {
@@ -87,11 +88,11 @@ func wrongResult(read *Operation, known, all History) *Contradiction {
 		}
 	case isGone && lasts && first.hasWritten():
 		claim = fmt.Sprintf("%s had taken effect, but %s, and no later operation saw the write", first.label(), answer)
-		return LostWrite.of(claim, base, first, read, again)
+		return LostWrite.of(claim, base, first, read, again).about(first)
 	case !read.hasWritten() && isLegal(known.withCallAtStart(read)):
-		return StaleRead.of(claim, base, first, read)
+		return StaleRead.of(claim, base, first, read).about(first)
 	}
-	return newContradiction(claim, base, shownBy, first, read)
+	return newContradiction(claim, base, shownBy, first, read).about(first)
 }
 
 // of returns a contradiction that is classified as this anomaly.

@@ -20,6 +20,9 @@ type Contradiction struct {
 	// Operations are those that contradict each other, in the order of their calls. If only
 	// Porcupine found the contradiction, they are the one that returned At and the latest writes.
 	Operations []Operation
+	// Culprit is the ID of the write that took effect twice, or of the operation whose effect or result a later one
+	// has missed. It is 0 if no single operation stands out.
+	Culprit int
 }
 
 // newContradiction returns a contradiction between the given operations. It skips nil operations and duplicates.
@@ -34,6 +37,12 @@ func newContradiction(claim string, ops ...*Operation) *Contradiction {
 		return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.ID, b.ID))
 	})
 	c.Operations = slices.CompactFunc(c.Operations, func(a, b Operation) bool { return a.ID == b.ID })
+	return c
+}
+
+// about sets the culprit, and returns c.
+func (c *Contradiction) about(culprit *Operation) *Contradiction {
+	c.Culprit = culprit.ID
 	return c
 }
 

@@ -28,7 +28,8 @@ type Cluster struct {
 	commands         atomic.Int64                  // number of commands so far
 	texts            sync.Map                      // Command → its name in the trace
 	started          sync.Map                      // name of a command → the number of its operation in the history
-	snapshots        sync.Map                      // the name of each snapshot that a service has taken → true
+	snapshots        sync.Map                      // the name of each snapshot that a service has taken → its index
+	failedRepeat     atomic.Pointer[string]        // describes a repeated call of Snapshot that panicked, or is nil
 	awaited          atomic.Int64                  // the index of the last command that replicas should apply
 	lastProposal     atomic.Pointer[Proposal]      // the last proposal of the highest term, or nil
 	noOp             atomic.Pointer[rules.Failure] // for the first [Foreign] command that was skipped, or nil
@@ -59,6 +60,8 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 		End:           c.completeHistory,
 		History:       func() checker.History { return c.pool.Recorder.History() },
 		AddConditions: c.addConditions,
+		SnapshotIndex: c.snapshotIndex,
+		Explain:       c.explain,
 		CanPad:        true,
 	})
 

@@ -21,8 +21,8 @@ type replica struct {
 	c       *Cluster
 	raft    raftiface.Raft
 	applyCh chan raftiface.ApplyMsg
-	// callSnapshot passes the latest snapshot to the Raft, or is nil. It belongs to the goroutine of applyLoop.
-	callSnapshot func()
+	// repeatSnapshot passes the latest snapshot to the Raft again, or is nil. It belongs to the goroutine of applyLoop.
+	repeatSnapshot func()
 
 	mu        sync.Mutex // guards the fields below; never held during a call to the Raft
 	service   *service

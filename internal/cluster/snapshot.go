@@ -25,7 +25,7 @@ func (r *replica) snapshotIfDue(before, index int) {
 	if isDue {
 		r.takeSnapshot(index)
 	} else if r.shouldRepeatSnapshot(index) {
-		r.callSnapshot()
+		r.repeatSnapshot()
 	}
 }
 
@@ -33,7 +33,7 @@ func (r *replica) snapshotIfDue(before, index int) {
 // would. The Raft must ignore that. It happens at a third of the indexes, in half of the runs that track triggers.
 func (r *replica) shouldRepeatSnapshot(index int) bool {
 	isEnabled := r.c.config.Demands(sim.RepeatedSnapshots) && r.c.TracksTriggers() && r.c.Seed()%2 == 0
-	return isEnabled && r.callSnapshot != nil && r.c.HashedDuration(3, r.Node, index) == 0
+	return isEnabled && r.repeatSnapshot != nil && r.c.HashedDuration(3, r.Node, index) == 0
 }
 
 // takeSnapshot encodes the service, which has applied up to index, and passes the snapshot to the Raft.
@@ -43,13 +43,36 @@ func (r *replica) takeSnapshot(index int) {
 	r.mu.Unlock()
 
 	name := snapshotName(content)
-	r.c.snapshots.Store(name, true)
+	r.c.snapshots.Store(name, index)
 	r.c.Record(trace.Compacted, r.Node, trace.Event{Index: index, Text: name})
 
-	r.callSnapshot = func() {
-		r.Call("Snapshot", func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) })
+	snapshot := func() { r.raft.(raftiface.Snapshotter).Snapshot(index, content) }
+	r.repeatSnapshot = func() { r.callAgain(index, snapshot) }
+	r.Call("Snapshot", snapshot)
+}
+
+// callAgain repeats a call of Snapshot. If it panics, the failure says that the repetition was deliberate.
+func (r *replica) callAgain(index int, snapshot func()) {
+	r.Call("Snapshot", func() {
+		returned := false
+		defer func() {
+			if !returned && !r.c.HasEnded() {
+				cause := fmt.Sprintf("the service of replica %d called Snapshot with index %d, as in its previous "+
+					"call. raftcheck repeats an index on purpose, and a Raft must ignore that call", r.Node, index)
+				r.c.failedRepeat.CompareAndSwap(nil, &cause)
+			}
+		}()
+		snapshot()
+		returned = true
+	})
+}
+
+// snapshotIndex implements [sim.Hooks.SnapshotIndex].
+func (c *Cluster) snapshotIndex(snapshot []byte) int {
+	if index, ok := c.snapshots.Load(snapshotName(snapshot)); ok {
+		return index.(int)
 	}
-	r.callSnapshot()
+	return 0
 }
 
 // install checks a snapshot from the apply channel and replaces the service's state with it.

@@ -46,6 +46,7 @@ func TestReport(t *testing.T) {
 	require.Contains(t, report, replay)
 	events := read(t, dir, runfile.TraceName)
 	require.Contains(t, events, "crash [2]")
+	require.Regexp(t, `send .*\n\t+\S`, events, "a message has its content")
 	require.Contains(t, events, `put(k1, "v1") at index 1`)
 	history, err := checker.ReadHistory(strings.NewReader(read(t, dir, "history.jsonl")))
 	require.NoError(t, err)

@@ -19,6 +19,7 @@ func (r *Results) AllNotes() []string {
 func (r *Results) runNotes() (notes []string) {
 	runsByNote := map[string]int{}
 	examples := map[string]string{} // the first instance of each performance warning
+	hasFailures := slices.ContainsFunc(r.Runs, Run.Failed)
 	for _, run := range r.Runs {
 		for _, hint := range run.Hints {
 			runsByNote[hint]++
@@ -30,6 +31,9 @@ func (r *Results) runNotes() (notes []string) {
 		// A performance warning is not presented as a failure. Its note is only the excuse, followed by an example.
 		note := fmt.Sprintf("%s failed, but does not count: %s", run.Failure.Property, run.Excuse)
 		if run.Failure.Property.Class() == rules.Performance {
+			if hasFailures { // Warnings would distract from the bugs, which often cause them.
+				continue
+			}
 			note = run.Excuse
 			if examples[note] == "" {
 				examples[note] = fmt.Sprintf(". In %s: %s", run.Name(), strings.Join(run.Failure.What, "; "))

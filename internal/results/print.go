@@ -94,7 +94,7 @@ func writeFullCause(w io.Writer, title string, g Group, maxFacts int) {
 // writeDetails is writeFullCause without the title.
 func writeDetails(w io.Writer, g Group, maxFacts int) {
 	run := g.Runs[0]
-	for _, line := range factsOf(run, maxFacts) {
+	for _, line := range slices.Concat(factsOf(run, maxFacts), run.Failure.Path.Lines()) {
 		fmt.Fprintf(w, "     %s\n", line)
 	}
 

@@ -3,6 +3,7 @@ package results
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
@@ -14,6 +15,7 @@ func CompareSimplicity(a, b Run) int {
 		trueFirst(a.Report != "", b.Report != ""),
 		trueFirst(a.isExplained(), b.isExplained()),
 		cmp.Compare(a.rerunOutcome(), b.rerunOutcome()),
+		trueFirst(!a.needsCrash(), !b.needsCrash()),
 		cmp.Compare(a.complexity(), b.complexity()),
 		cmp.Compare(a.Events, b.Events),
 	)
@@ -55,12 +57,20 @@ func (r Run) rerunOutcome() rerunOutcome {
 	switch needs := r.Failure.Needs; {
 	case needs == nil:
 		return notRerun
-	case needs.WithoutDelays:
+	case needs.WithoutDelays, r.Failure.AnyOrder:
 		return needsNoDelay
 	case needs.Delay != nil:
 		return needsOneDelay
 	}
 	return needsUnknownDelays
+}
+
+// needsCrash reports whether reruns have left a crash among the faults. Such an example points to persistence, which is
+// not the cause if another run of its group fails without a crash.
+func (r Run) needsCrash() bool {
+	needs := r.Failure.Needs
+	isCrash := func(f rules.Fault) bool { return f.Kind == "crash" || f.Kind == "crash-point" }
+	return needs != nil && slices.ContainsFunc(needs.Faults, isCrash)
 }
 
 // complexity grows with how much happens in a run. A run that crashed its process has no trace, and ranks last.

@@ -259,6 +259,21 @@ func TestSimplestRunFirst(t *testing.T) {
 	require.Equal(t, "ManyFaults", written(t, lines...).Groups()[0].Runs[0].Scenario, "this run names a cause")
 }
 
+func TestExampleWithoutCrashFirst(t *testing.T) {
+	crash, cut := run("Crash", 1, rules.ElectionRestriction), run("Cut", 2, rules.ElectionRestriction)
+	crash.Run.Failure.Needs = &rules.Needs{Faults: []rules.Fault{{Kind: "crash"}}}
+	cut.Run.Failure.Needs = &rules.Needs{Faults: []rules.Fault{{Kind: "cut"}}}
+	cut.Run.Faults = 30
+	require.Equal(t, "Cut", written(t, crash, cut).Groups()[0].Runs[0].Scenario)
+}
+
+func TestWarningsYieldToFailures(t *testing.T) {
+	warning := run("Costly", 1, rules.Efficiency)
+	warning.Run.Excuse = "a warning"
+	require.Len(t, written(t, warning).runNotes(), 1)
+	require.Empty(t, written(t, warning, run("Wrong", 1, rules.OneVote)).runNotes())
+}
+
 func TestSummary(t *testing.T) {
 	r := written(t, started("A"), run("A", 1, ""), run("A", 2, ""), finished("A"), started("B"),
 		run("B", 1, rules.CommitLiveness),

@@ -48,7 +48,7 @@ func (e Evidence) describeGuarantees() string {
 	for _, guarantee := range slices.Sorted(maps.Keys(e.Guarantees)) {
 		counts = append(counts, fmt.Sprint(guarantee, " ", e.Guarantees[guarantee]))
 	}
-	return "promises that probes checked: " + strings.Join(counts, ", ")
+	return "recovery checks after faults, by guarantee: " + strings.Join(counts, ", ")
 }
 
 // describeProgram returns the lines of the summary that are specific to programs.

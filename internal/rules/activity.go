@@ -77,6 +77,8 @@ type rejectionStreak struct {
 type silence struct {
 	since    time.Duration
 	messages int
+	unread   int    // the requests to this follower meanwhile that could not be read
+	method   string // of the last of these
 }
 
 // countSent updates the statistics from which obstacles.go explains a lack of progress.

@@ -213,7 +213,7 @@ func (m *instanceVars) blameRepetition(v Variable, again Fact) blame {
 
 // blameCrash explains why a crash has erased the value that a variable had at a time.
 func (m *instanceVars) blameCrash(v Variable, since time.Duration) blame {
-	before := m.earlier
+	before := m.earlier.instanceAt(since)
 	if before == nil || before.crash.At < since {
 		return blame{}
 	}
@@ -243,13 +243,15 @@ func (m *instanceVars) termAt(at time.Duration) (term int, ok bool) {
 func (m *instanceVars) blameVote(second sentMessage, voted time.Duration) blame {
 	b, _ := second.ballot()
 	if voted < m.bootedAt {
-		// An earlier instance cast the first vote. Either that instance changed it, or this one did after restoring it.
-		if voted >= m.earlier.bootedAt {
-			if b := m.earlier.blameVote(second, voted); b.fact != "" {
-				return b
-			}
+		// An earlier instance cast the first vote. Either it changed the vote, or a later one that restored it.
+		voter := m.instanceAt(voted)
+		if voter == nil {
+			return blame{}
 		}
-		given := m.earlier.of(VotedFor).lastChange(voted, nil)
+		if b := m.earlier.blameVote(second, voted); b.fact != "" {
+			return b
+		}
+		given := voter.of(VotedFor).lastChange(voted, nil)
 		restored := m.of(VotedFor).lastChange(m.bootedAt, nil)
 		if given == nil || restored == nil || given.value != restored.value {
 			return blame{}
@@ -417,6 +419,9 @@ func (m *instanceVars) blameGap(skipped int) blame {
 	switch {
 	case a == nil || m.isShifted || a.hasBefore && a.before >= skipped:
 		return blame{}
+	case a.at == m.bootedAt && m.restored > 0: // The statement is correct if the wrong snapshot was saved.
+		return pointTo(a, "set the last applied index to %d at the start of the replica, but its saved snapshot "+
+			"has the state at index %d", a.value, m.restored)
 	case a.at == m.bootedAt:
 		return blameFor(a, "set the last applied index to %d at the start of the replica", a.value)
 	}

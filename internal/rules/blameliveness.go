@@ -1,6 +1,10 @@
 package rules
 
-import "time"
+import (
+	"fmt"
+	"strings"
+	"time"
+)
 
 // These functions relate a lack of progress to assignments. obstacles.go calls them with the present time.
 
@@ -33,7 +37,7 @@ func (m *instanceVars) blameNotApplied(now time.Duration, applied, committed int
 
 // blameNotCommitted says whether a leader has recorded the acknowledgements of an index.
 func (m *instanceVars) blameNotCommitted(now time.Duration, leader int, acks []int, index int) blame {
-	var recorded *assignment
+	isRecorded := false
 	for follower, acknowledged := range acks {
 		match := m.histories[varKey{Variable: MatchIndex, follower: follower}].lastChange(now, nil)
 		switch {
@@ -42,14 +46,32 @@ func (m *instanceVars) blameNotCommitted(now time.Duration, leader int, acks []i
 		case match.value < index:
 			return pointTo(match, "was the last change of matchIndex of replica %d, to %d. "+
 				"But that replica has acknowledged index %d to it", follower, match.value, acknowledged)
-		case recorded == nil || match.order > recorded.order:
-			recorded = match
 		}
+		isRecorded = true
 	}
-	if recorded == nil {
+	if !isRecorded {
 		return blame{}
 	}
-	return pointTo(recorded, "was the last change of matchIndex, which has a quorum for index %d", index)
+
+	// The assignments were right, so none of them is named.
+	return blame{fact: fmt.Sprintf("its last assignments to matchIndex were %s, but it does not commit index %d",
+		m.describeMatchIndex(leader, len(acks)), index)}
+}
+
+// describeMatchIndex lists the recorded elements of matchIndex, such as "[0]=0 (its own), [1]=7".
+func (m *instanceVars) describeMatchIndex(leader, replicas int) string {
+	var elements []string
+	for i := range replicas {
+		text := fmt.Sprintf("[%d] never assigned", i)
+		if h := m.histories[varKey{Variable: MatchIndex, follower: i}]; h != nil {
+			text = fmt.Sprintf("[%d]=%d", i, h.latest.value)
+		}
+		if i == leader {
+			text += " (its own)"
+		}
+		elements = append(elements, text)
+	}
+	return strings.Join(elements, ", ")
 }
 
 // blameNextIndex names the last assignment of a follower's nextIndex.

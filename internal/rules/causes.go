@@ -53,6 +53,10 @@ func (m *model) addLoss(invalid *InvalidMessage, number int, had claim, last *En
 			return invalid.addCause(
 				"LastLogTerm must be the term of the last entry, also if that is in the snapshot (§7)")
 		}
+		if restored := m.vars[number].restored; last.Index <= 0 && restored > 0 && restored >= had.entry.Index {
+			return invalid.addCause(fmt.Sprintf("that entry is in its snapshot up to index %d. If the log has no "+
+				"later entry, LastLogIndex and LastLogTerm must be those of the snapshot (§7)", restored))
+		}
 		if last.Index <= 0 && r.installed.Index > 0 && r.haltedAt == 0 {
 			return invalid.addCause(fmt.Sprintf("it has received a snapshot up to index %d", r.installed.Index))
 		}

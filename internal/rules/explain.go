@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/paths"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -199,4 +200,26 @@ func (r *Result) describeLeaders(at time.Duration) string {
 		}
 	}
 	return fmt.Sprintf("observed leaders at %.6fs: %s", at.Seconds(), cmp.Or(strings.Join(leaders, ", "), "none"))
+}
+
+// ExplainPath follows the operations of a wrong answer through the trace. See [paths.InTrace] for commands.
+func (r *Result) ExplainPath(commands map[string]int) (e Explanation) {
+	if r.Failure.Property == Linearizability && r.Check.Contradiction != nil {
+		e.Path = paths.InTrace(r.Check.Contradiction, r.History, r.Trace.Events(), commands)
+	}
+	return e
+}
+
+// IsAboutSnapshot reports whether a replica has failed with the data of the snapshot that was taken at an index.
+func (r *Result) IsAboutSnapshot(index int) bool {
+	v := r.Rules.Violation
+	if v == nil || v.Property != r.Failure.Property {
+		return false
+	}
+	return slices.ContainsFunc(v.Facts, func(f Fact) bool {
+		if v.Property == StateMachineSafety {
+			return r.Rules.variables.instances[f.Replica].restored == index
+		}
+		return v.Property == SnapshotContent && f.Index == index
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/paths"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -26,6 +27,8 @@ type Failure struct {
 	Causes []string `json:",omitempty"`
 	// Context has the state of the cluster, and whatever else helps to understand the failure.
 	Context []string `json:",omitempty"`
+	// Path follows the operations of a history that is not linearizable.
+	Path paths.Path `json:",omitempty"`
 	// Needs is nil unless further runs have tested what the failure needs.
 	Needs *Needs `json:",omitempty"`
 	// Detail is a long text: goroutines or a stack.
@@ -69,6 +72,7 @@ type Failure struct {
 type Explanation struct {
 	Causes      []string
 	Context     []string
+	Path        paths.Path
 	Bug         string
 	SharedCause string
 	Line        string
@@ -78,10 +82,11 @@ type Explanation struct {
 }
 
 // Explained returns the failure with these explanations in place of its own. The facts stay in the order of the
-// explanations. The first Bug, SharedCause, Line and Places count, and no cause follows a Bug.
+// explanations. The first Bug, SharedCause, Line, Path and Places count, and no cause follows a Bug.
 func (f Failure) Explained(all ...Explanation) *Failure {
 	f.Causes = nil
 	f.Context = nil
+	f.Path = nil
 	f.Bug = ""
 	f.SharedCause = ""
 	f.Line = ""
@@ -97,6 +102,9 @@ func (f Failure) Explained(all ...Explanation) *Failure {
 		f.Kinds = append(f.Kinds, e.Kinds...)
 		f.Bug = cmp.Or(f.Bug, e.Bug)
 		f.SharedCause = cmp.Or(f.SharedCause, e.SharedCause)
+		if len(f.Path) == 0 {
+			f.Path = e.Path
+		}
 		if len(f.Places) == 0 {
 			f.Places = e.Places
 		}
@@ -134,7 +142,7 @@ func (f Failure) Reasons() []string {
 func (f Failure) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s", Headline(f.Property, f.Anomaly, f.At), f.Property.Claim())
-	for _, fact := range f.Facts() {
+	for _, fact := range slices.Concat(f.Facts(), f.Path.Lines()) {
 		fmt.Fprintf(&b, "\n    %s", strings.ReplaceAll(fact, "\n", "\n    "))
 	}
 	return b.String()

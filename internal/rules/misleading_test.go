@@ -151,3 +151,24 @@ func TestReorderedCommands(t *testing.T) {
 	require.Contains(t, r.Failure.String(), "replica 1 applied b at index 3, but nothing at indexes 1 to 2")
 	require.Zero(t, r.ExplainDelivery())
 }
+
+func TestBlameSurvivesRestarts(t *testing.T) {
+	for restarts := 1; restarts <= 3; restarts++ {
+		now := time.Second
+		o := Observe(Config{Replicas: 3})
+		o.Begin(func() time.Duration { return now })
+		add := func(kind trace.Kind) {
+			o.Add(trace.Event{At: now, Kind: kind, To: -1})
+			now += time.Second
+		}
+		add(trace.Booted)
+		add(trace.Saved)
+		voted := now
+		o.Assign(0, bubble.Assignment{Statement: "votedFor = id", Field: "votedFor", Owner: o, Value: 1})
+		for range restarts {
+			add(trace.Halted)
+			add(trace.Booted)
+		}
+		require.Contains(t, o.checker.variables.instances[0].blameCrash(VotedFor, voted).fact, "`votedFor = id`")
+	}
+}

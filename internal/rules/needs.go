@@ -55,7 +55,7 @@ type Needs struct {
 	Faultless bool `json:",omitempty"`
 	// Duplicates means that the Faults do not suffice if the network duplicates no messages.
 	Duplicates bool `json:",omitempty"`
-	// Delay is the last delay without which the run does not fail. It is nil unless further runs rule out chance.
+	// Delay is a delay before the failure. It is nil unless delays at its line alone have reproduced the failure.
 	Delay *Delay `json:",omitempty"`
 	// WithoutDelays means that the scenario also fails if no goroutine is delayed.
 	WithoutDelays bool `json:"Prompt,omitempty"`

@@ -198,10 +198,17 @@ func (o *obstacles) findRejected() {
 func (o *obstacles) findNeglectedFollower(leader, follower int) {
 	skipped := o.replicas[leader].peers[follower].skipped
 	isNeglected := skipped.messages >= manySkipped && o.Now-skipped.since > o.ElectionTimeout
-	if leader != follower && o.current.Votes(follower) && isNeglected {
-		o.add("replica %d, the leader, sends nothing to replica %d anymore", leader, follower)
-		o.addBlame(o.vars[leader].blameNextIndex(follower))
+	if leader == follower || !o.current.Votes(follower) || !isNeglected {
+		return
 	}
+
+	if skipped.unread > 0 {
+		o.add("since %.6fs, replica %d, the leader, has sent replica %d only requests that raftcheck cannot read: "+
+			"%d, most recently %s", skipped.since.Seconds(), leader, follower, skipped.unread, skipped.method)
+		return
+	}
+	o.add("replica %d, the leader, sends nothing to replica %d anymore", leader, follower)
+	o.addBlame(o.vars[leader].blameNextIndex(follower))
 }
 
 // findStalledReplication adds facts if a follower keeps rejecting entries, or its leader keeps sending snapshots.

@@ -3,6 +3,7 @@ package rules
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -350,7 +351,11 @@ func (s *safetyChecker) install(r *instance, e trace.Event) {
 	taken := s.snapshots[e.Index]
 	if !slices.ContainsFunc(taken, func(t trace.Event) bool { return t.Text == e.Text }) {
 		facts := []Fact{factOf(e, " "+e.Text+", which no service took at that index")}
-		if len(taken) > 0 {
+		if origin, ok := s.originOf(e); ok {
+			facts = []Fact{
+				factOf(e, fmt.Sprintf(", but its data is the state at index %d", origin.Index)), factOf(origin),
+			}
+		} else if len(taken) > 0 {
 			facts = append(facts, factOf(taken[0]))
 		}
 		s.report(SnapshotContent, e.At, facts...)
@@ -359,4 +364,16 @@ func (s *safetyChecker) install(r *instance, e trace.Event) {
 		s.report(SnapshotMonotonicity, e.At, factOf(r.position), factOf(e))
 	}
 	r.setPosition(e)
+}
+
+// originOf returns the event in which a service took the data of a delivered snapshot.
+func (s *safetyChecker) originOf(installed trace.Event) (taken trace.Event, ok bool) {
+	for _, index := range slices.Sorted(maps.Keys(s.snapshots)) {
+		for _, e := range s.snapshots[index] {
+			if e.Text == installed.Text {
+				return e, true
+			}
+		}
+	}
+	return trace.Event{}, false
 }

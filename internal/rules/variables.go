@@ -170,6 +170,24 @@ type instanceVars struct {
 
 func (m *instanceVars) of(v Variable) *varHistory { return m.histories[varKey{Variable: v}] }
 
+// instanceAt returns the last instance up to m that had started at a time, or nil if it is forgotten. m may be nil.
+func (m *instanceVars) instanceAt(at time.Duration) *instanceVars {
+	for m != nil && m.bootedAt > at {
+		m = m.earlier
+	}
+	return m
+}
+
+// maxEarlierInstances bounds the memory of a run with many restarts.
+const maxEarlierInstances = 16
+
+func (m *instanceVars) forgetOldInstances() {
+	for n := 1; n < maxEarlierInstances && m.earlier != nil; n++ {
+		m = m.earlier
+	}
+	m.earlier = nil
+}
+
 // variables has the variables of the current instance of each replica.
 type variables struct {
 	instances  []*instanceVars
@@ -220,7 +238,7 @@ func (v variables) recordEvent(e trace.Event, saves []int) {
 	switch e.Kind {
 	case trace.Booted:
 		earlier := v.instances[e.From]
-		earlier.earlier = nil
+		earlier.forgetOldInstances()
 		v.instances[e.From] = &instanceVars{bootedAt: e.At, earlier: earlier, isShifted: earlier.isShifted}
 	case trace.Halted:
 		e.Saves = saves[e.From]

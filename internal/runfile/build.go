@@ -61,8 +61,8 @@ func failureOf(f *rules.Failure) *Failure {
 	list := func(facts []string) []string { return append([]string{}, facts...) }
 	return &Failure{
 		Property: string(f.Property), Class: f.Property.Class(), Claim: f.Property.Claim(), At: f.At,
-		Anomaly: f.Anomaly,
-		What:    list(f.What), Causes: list(f.Reasons()), Context: list(f.Context), Detail: f.Detail,
+		Anomaly: f.Anomaly, Path: f.Path,
+		What: list(f.What), Causes: list(f.Reasons()), Context: list(f.Context), Detail: f.Detail,
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/paths"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
@@ -63,11 +64,13 @@ type Failure struct {
 	What    []string `json:"what"`
 	Causes  []string `json:"causes"`
 	Context []string `json:"context"`
-	Detail  string   `json:"detail,omitempty"`
+	// Path follows the operations of a history that is not linearizable.
+	Path   paths.Path `json:"path,omitempty"`
+	Detail string     `json:"detail,omitempty"`
 }
 
 // Facts returns all facts in the order in which people read them.
-func (f *Failure) Facts() []string { return slices.Concat(f.What, f.Causes, f.Context) }
+func (f *Failure) Facts() []string { return slices.Concat(f.What, f.Causes, f.Context, f.Path.Lines()) }
 
 // Messages is the result of checking the messages of a run.
 type Messages struct {

@@ -12,7 +12,7 @@ import (
 
 // explain implements [sim.Hooks.Explain].
 func (c *Services) explain(r *rules.Result) (bug, cause, context rules.Explanation) {
-	cause = explainWrongAnswer(r)
+	cause = c.explainWrongAnswer(r)
 	if c.Size() == 1 && !c.service.Single && r.Failure.Property.Class() == rules.Liveness {
 		cause.Causes = append(cause.Causes, "this run has one server. If the service needs more, set Service.Sizes")
 	}
@@ -28,14 +28,20 @@ func (c *Services) explainIgnoredAnswer(r *rules.Result) (e rules.Explanation) {
 	return e
 }
 
-// explainWrongAnswer has the facts about a wrong answer, if no message of the Raft was invalid.
-func explainWrongAnswer(r *rules.Result) (e rules.Explanation) {
+// explainWrongAnswer follows the operations of a wrong answer. It names a cause only if no message was invalid.
+func (c *Services) explainWrongAnswer(r *rules.Result) (e rules.Explanation) {
 	allValid := r.Rules.Sent > 0 && r.Rules.First == nil && r.Rules.Tolerated == nil && len(r.Rules.Unread) == 0
-	if r.Failure.Property != rules.Linearizability || r.Check.Contradiction == nil || !allValid {
+	if r.Failure.Property != rules.Linearizability || r.Check.Contradiction == nil {
 		return e
 	}
-	if cause := cmp.Or(describeFirstAppend(r), describeReader(r)); cause != "" {
+	found := c.paths.Follow(r.Check.Contradiction, r.History)
+	e.Path = found.Path
+	if !allValid {
+		return e
+	}
+	if cause := cmp.Or(describeFirstAppend(r), found.Cause, describeReader(r)); cause != "" {
 		e.Causes = []string{cause}
+		e.AnyOrder = found.AnyOrder
 	}
 	e.Context = []string{"no message between the servers broke a rule of Raft"}
 	return e

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/paths"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -44,6 +45,7 @@ type Services struct {
 	lockHolders   sync.Map // name of a lock → ID of the client that holds it
 	unanswered    unanswered
 	states        states
+	paths         *paths.Recorder        // gets the values of messages only if the run has [sim.Config.Contents]
 	ignoredAnswer atomic.Pointer[string] // describes a client that keeps asking for a missing key, or is nil
 }
 
@@ -61,12 +63,14 @@ func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Servic
 	c.unanswered.handling = map[*trace.Message]trace.Event{}
 	c.states.first = map[snapshotID]*savedState{}
 	c.groups, config.Replicas = service.assignNodes(config.Replicas)
+	c.paths = paths.NewRecorder(c.groups)
 	config.Implementation = service.Implementation()
 	c.Sim = sim.New(config, sim.Hooks{
 		Rules:   rules.Config{Groups: c.groups, Clients: maxClients, Compacts: service.MaxRaftState > 0},
 		Boot:    c.boot,
 		Monitor: func() { c.FollowMessages() },
 		Observe: c.observe,
+		Read:    c.paths.Read,
 		Settle:  c.settle,
 		History: func() checker.History { return c.pool.Recorder.History() },
 		Explain: c.explain,
@@ -93,6 +97,8 @@ func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
 		Logf:         in.Logf,
 	}
 
+	c.paths.Boot(c.Now(), in.Node, in.Disk.ReadSnapshot())
+
 	var server serviceiface.Server
 	var err error
 	in.Call("Start", func() {
@@ -114,6 +120,7 @@ func (c *Services) boot(in *sim.Instance) (crashed, kill func()) {
 
 // observe receives the events of the network.
 func (c *Services) observe(e trace.Event) {
+	c.paths.Observe(e)
 	switch {
 	case max(e.From, e.To) >= c.Size(): // One end is a client.
 		c.followRequest(e)

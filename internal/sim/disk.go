@@ -14,7 +14,8 @@ import (
 // own. A crash closes that disk, so the goroutines of a crashed instance, which keep running until they notice Kill,
 // cannot overwrite the state of the next instance.
 type storage struct {
-	onSaved func() // called just before Save returns, or nil; never changes during a run
+	onSaved func()                    // called just before Save returns, or nil; never changes during a run
+	indexOf func(snapshot []byte) int // see [Hooks.SnapshotIndex]; may be nil
 
 	mu        sync.Mutex  // guards the fields below
 	raftState []byte      // overwritten in place by the next save
@@ -28,9 +29,19 @@ type storage struct {
 	lostBy   string // the value of erasedBy at a crash, which made the loss permanent
 	tornBy   string // was about to save the snapshot for an already saved state when the node crashed
 
+	snapshotIndex int       // of snapshot, or 0 if it is not known
+	rollback      *rollback // the latest one, or nil
+
 	// These hooks make saves take time, and may be nil. They run in this order on the saving goroutine, without mu.
 	onWrite func(write)     // simulates limited disk bandwidth
 	onSave  func(saves int) // simulates [Sim.SlowStorage]
+}
+
+// A rollback is a save that has replaced a snapshot with an older one. That alone violates nothing, because a Raft may
+// still have the entries in between.
+type rollback struct {
+	from, to int // the indexes of the snapshots
+	place    string
 }
 
 // A write describes the size of a save, in bytes.
@@ -86,6 +97,7 @@ func (s *storage) wipe() {
 	s.erasedBy = ""
 	s.lostBy = ""
 	s.tornBy = ""
+	s.snapshotIndex = 0
 }
 
 // setOnSave sets the function that is called after each save.
@@ -168,6 +180,13 @@ func (s *storage) tornSave() string {
 	return s.tornBy
 }
 
+// lastRollback returns the latest rollback, or nil.
+func (s *storage) lastRollback() *rollback {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.rollback
+}
+
 // lostSnapshot returns the code that erased a snapshot before a crash, or "".
 func (s *storage) lostSnapshot() string {
 	s.mu.Lock()
@@ -229,13 +248,21 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 	return func(int) { point.crash() }, s.saves
 }
 
-// storeLocked replaces the content, and remembers the caller if it erases the snapshot.
+// storeLocked replaces the content, and remembers the caller if it erases the snapshot or rolls it back.
 func (s *storage) storeLocked(raftState, snapshot []byte) {
 	if len(snapshot) > 0 {
 		s.erasedBy = ""
 	} else if len(s.snapshot) > 0 {
 		s.erasedBy = bubble.Foreign(string(debug.Stack()))
 	}
+	if s.indexOf != nil && !bytes.Equal(snapshot, s.snapshot) {
+		index := s.indexOf(snapshot)
+		if 0 < index && index < s.snapshotIndex {
+			s.rollback = &rollback{from: s.snapshotIndex, to: index, place: bubble.Foreign(string(debug.Stack()))}
+		}
+		s.snapshotIndex = index
+	}
+
 	s.raftState = append(s.raftState[:0], raftState...)
 	s.snapshot = append(s.snapshot[:0], snapshot...)
 }

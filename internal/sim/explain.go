@@ -22,6 +22,7 @@ func (s *Sim) Explain(r *rules.Result) *rules.Failure {
 	f := r.Failure.Explained(
 		s.explainErasedSnapshot(),
 		r.ExplainEmptySnapshot(),
+		s.explainRollback(r),
 		s.explainTornSave(r),
 		bug,
 		s.explainSlowCall(r),
@@ -39,6 +40,7 @@ func (s *Sim) Explain(r *rules.Result) *rules.Failure {
 		cause,
 		r.ExplainLeaders(),
 		context,
+		r.ExplainPath(nil),
 		r.ExplainMechanisms(),
 		explainChoices(r),
 	)
@@ -99,6 +101,19 @@ func (s *Sim) explainErasedSnapshot() rules.Explanation {
 		if place := n.storage.lostSnapshot(); place != "" {
 			cause := fmt.Sprintf("replica %d saved its state with an empty snapshot in %s", n.number, place)
 			return rules.Explanation{Bug: rules.ErasedSnapshot, Causes: []string{cause}}
+		}
+	}
+	return rules.Explanation{}
+}
+
+// explainRollback names a save that has put an older snapshot back, if the failure is about that snapshot: a replica
+// has delivered it under another index, or has restarted with it and skipped entries.
+func (s *Sim) explainRollback(r *rules.Result) rules.Explanation {
+	for _, n := range s.nodes {
+		if back := n.storage.lastRollback(); back != nil && r.IsAboutSnapshot(back.to) {
+			cause := fmt.Sprintf("replica %d replaced its saved snapshot up to index %d with an older one, up to "+
+				"index %d\n  in %s", n.number, back.from, back.to, back.place)
+			return rules.Explanation{Bug: "Older Snapshot Saved", Causes: []string{cause}}
 		}
 	}
 	return rules.Explanation{}

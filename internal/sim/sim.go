@@ -96,6 +96,8 @@ type Hooks struct {
 	Monitor func()
 	// Observe receives each event of the network, also of clients. It must not block.
 	Observe func(trace.Event)
+	// Read receives the value of each message just before it is sent, if the run has [Config.Contents].
+	Read func(m *trace.Message, content any)
 	// Pause stops the code of a node during [Sim.Pause].
 	Pause func(node int, d time.Duration)
 	// FindLeaders is called by [Sim.TrackTriggers], for a system whose events do not show leaders. See
@@ -110,6 +112,8 @@ type Hooks struct {
 	History func() checker.History
 	// Check may be nil. It makes further checks of the history, outside of the bubble.
 	Check func(*rules.Result)
+	// SnapshotIndex returns the index at which a snapshot was taken, or 0 if it is not known.
+	SnapshotIndex func(snapshot []byte) int
 	// AddConditions adds what the system knows to the input of [Sim.Obstacles].
 	AddConditions func(*rules.Conditions)
 	// LoggedNear returns the lines near a failure that a known issue may quote. If it is nil, these are the lines that
@@ -176,6 +180,7 @@ func New(config Config, system Hooks) *Sim {
 	for i := range config.Replicas {
 		n := &node{number: i}
 		n.storage.onSaved = func() { s.Record(trace.Saved, i, trace.Event{}) }
+		n.storage.indexOf = system.SnapshotIndex
 		s.nodes = append(s.nodes, n)
 	}
 	return s
@@ -214,6 +219,9 @@ func (s *Sim) reader() func(m *trace.Message, content any) {
 		s.addBallast(m)
 		if !s.config.Contents {
 			return
+		}
+		if s.system.Read != nil {
+			s.system.Read(m, content)
 		}
 		if m.Request == nil {
 			if place := bubble.Foreign(string(debug.Stack())); place != bubble.InNode {

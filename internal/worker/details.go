@@ -3,12 +3,15 @@ package worker
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"maps"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -34,11 +37,11 @@ func (e Execution) files() map[string][]byte {
 	files := map[string][]byte{}
 	maps.Copy(files, e.Result.Files)
 	if e.Result.Trace != nil {
-		var trace bytes.Buffer
+		var events bytes.Buffer
 		for _, event := range e.Result.Trace.Events() {
-			fmt.Fprintln(&trace, event)
+			writeEvent(&events, event)
 		}
-		files[runfile.TraceName] = trace.Bytes()
+		files[runfile.TraceName] = events.Bytes()
 	}
 	if len(e.Result.History) > 0 {
 		var history bytes.Buffer
@@ -63,6 +66,15 @@ func (e Execution) files() map[string][]byte {
 		files[runfile.LogName] = log.Bytes()
 	}
 	return files
+}
+
+// writeEvent writes an event of trace.txt. Only a replay has the contents of messages, so they get lines of their own,
+// which a comparison of two traces skips.
+func writeEvent(w io.Writer, e trace.Event) {
+	fmt.Fprintln(w, e)
+	if (e.Kind == trace.Sent || e.Kind == trace.Delivered) && e.Message.Content != "" {
+		fmt.Fprintf(w, "\t\t\t%s\n", strings.ReplaceAll(e.Message.Content, "\n", " "))
+	}
 }
 
 // runFile returns the content of run.json.

@@ -140,6 +140,10 @@ func (s *search) findDelay() (needed *rules.Delay, needsNone bool) {
 		return nil, true
 	}
 
+	if s.failed.Run.Failure.AnyOrder {
+		return nil, false
+	}
+
 	// The suspect is the last delay of the shortest prefix that still fails.
 	slices.SortStableFunc(delays, func(a, b rules.Delay) int { return cmp.Compare(a.Since, b.Since) })
 	isEnough := func(i int) bool { return s.fails(sameSeed, s.nearFailure(withoutDelaysFrom(delays[i+1].Since))) }
@@ -158,18 +162,47 @@ func (s *search) findDelay() (needed *rules.Delay, needsNone bool) {
 		return nil, false
 	}
 
-	// Blame the suspect if the failure follows it at once, or if delays at its lock make other seeds fail too.
-	isDirect := moment-last.Until <= directEffectWindow
-	if !isDirect && !s.failsOften(last.Lock) {
-		return nil, false
+	// The suspect may only have shifted the timing for another delay, so its line must cause the failure by itself.
+	for _, d := range suspects(delays, last, moment) {
+		if s.failsRightAfter(d.Lock) || s.failsOften(d.Lock) {
+			return &d, false
+		}
 	}
-	return &last, false
+	return nil, false
+}
+
+// suspects returns the last needed delay, and the latest ones at other lines that began before it and ended in time.
+func suspects(delays []rules.Delay, last rules.Delay, moment time.Duration) []rules.Delay {
+	const maxSuspects = 3
+	found := []rules.Delay{last}
+	for _, d := range slices.Backward(delays) {
+		isNew := !slices.ContainsFunc(found, func(other rules.Delay) bool { return other.Lock == d.Lock })
+		if isNew && d.Since <= last.Since && d.Until <= moment && len(found) < maxSuspects {
+			found = append(found, d)
+		}
+	}
+	return found
+}
+
+// onlyDelaysAt leaves out the delays at all other lines.
+func onlyDelaysAt(lock uint64) sim.Omissions {
+	return sim.Omissions{Delays: func(other uint64, _ time.Duration) bool { return other != lock }}
+}
+
+// failsRightAfter reports whether the seed fails with delays at only one line, and directly after one of them.
+func (s *search) failsRightAfter(lock uint64) bool {
+	e, fails := s.rerun(sameSeed, onlyDelaysAt(lock))
+	return fails && slices.ContainsFunc(e.Result.Delays, func(d rules.Delay) bool {
+		elapsed := e.Result.FailureTime() - d.Until
+		return 0 <= elapsed && elapsed <= directEffectWindow
+	})
 }
 
 // failsOften reports whether frequent delays before one lock, and no others, let two of the seeds fail. These seeds
 // pass without delays.
 func (s *search) failsOften(lock uint64) bool {
-	only := sim.Omissions{Delays: func(other uint64, _ time.Duration) bool { return other != lock }, Often: true}
+	only := onlyDelaysAt(lock)
+	only.Often = true
 	const enough = 2
 	failures := 0
 	for offset := uint64(0); offset <= otherSeeds && failures < enough; offset++ {
@@ -192,6 +225,10 @@ type faultSearch struct {
 // findFaults sets the faults of needs, unless the search could show nothing about them.
 func (s *search) findFaults(needs *rules.Needs) {
 	f := &faultSearch{search: s, all: s.failed.Result.Injected, inEffect: s.failed.Run.Faults}
+	if s.failed.Run.Failure.Property == rules.Linearizability { // The run has gone on after the wrong answer.
+		isLater := func(fault rules.Fault) bool { return fault.At > s.failed.Result.FailureTime() }
+		f.all = slices.DeleteFunc(slices.Clone(f.all), isLater)
+	}
 	for i := range f.all {
 		f.kept = append(f.kept, i)
 	}
@@ -215,7 +252,7 @@ func (s *search) findFaults(needs *rules.Needs) {
 // fault is due, so the last one that remains belongs to this very failure, and not to another one of its kind.
 func (f *faultSearch) removeSuffix() {
 	every := f.kept
-	if len(every) == 0 {
+	if len(f.failed.Result.Injected) == 0 {
 		return
 	}
 	if failsWithoutAny := f.tryKeeping(nil); !failsWithoutAny {

@@ -29,7 +29,9 @@ raftcheck.focus = (() => {
     const facts = (moment.facts || []).map((fact) => ({ ...fact, t: fact.at / ns }));
     const operations = model.operations.filter((op) => op.bad).slice(-mostOperations);
     const times = [t, ...facts.map((fact) => fact.t), ...operations.flatMap((op) => (op.open ? op.t0 : timesOf(op)))];
-    return { why: moment.why, t, facts, flights: [], times: withContext(model, times) };
+    const path = (model.run.failure?.path ?? []).map((step) => ({ ...step, t: step.at / ns }));
+    times.push(...path.map((step) => step.t));
+    return { why: moment.why, t, facts, path, flights: [], times: withContext(model, times) };
   }
 
   // ofProgress returns the last progress before a liveness failure, or undefined for other runs. Little happens at

@@ -22,7 +22,8 @@ raftcheck.layout = (() => {
     const rails = visible.length * (railHeight + gaps.overview) + (model.run.groups?.length ?? 0) * 14;
     layout.chart = isOverview && { top: y, bottom: Math.max(y + 170, room - below - rails - 2) };
     y = placeClients(layout, model, shown, isOverview ? layout.chart.bottom : y) + 14;
-    const free = room - y - below - visible.length * railHeight;
+    const headings = model.run.groups ? new Set(visible.map((i) => model.group(i))).size * 14 : 0;
+    const free = room - y - below - headings - visible.length * railHeight;
     layout.gap = Math.max(gaps.least, Math.min(gaps.most, Math.floor(free / Math.max(1, visible.length - 1))));
     if (isOverview) layout.gap = gaps.overview;
     for (const [n, i] of visible.entries()) {
@@ -45,13 +46,14 @@ raftcheck.layout = (() => {
     layout.operations = model.operations.filter((op) => op.bad || shown.kinds.has("clients"));
     layout.clients = [];
     const clients = layout.chart ? [] : [...new Set(layout.operations.map((op) => op.client))];
+    const hasOwnRows = layout.operations.length <= 4; // so that no label is cut
     const pitch = clients.length > 8 ? 13 : 20;
     for (const client of clients.sort((a, b) => a - b)) {
       const ends = []; // of the latest operation in each row of the client
       const top = y + 2;
       for (const op of layout.operations) {
         if (op.client !== client) continue;
-        let row = ends.findIndex((end) => end <= op.t0);
+        let row = hasOwnRows ? -1 : ends.findIndex((end) => end <= op.t0);
         if (row < 0) row = ends.length < 4 ? ends.length : ends.length - 1;
         op.overlaps = ends[row] > op.t0;
         ends[row] = op.t1;

@@ -83,7 +83,11 @@ raftcheck.panel = (() => {
       const { what, items } = whatHappened(model);
       const badge = (number) => el("span", { class: "badge" }, String(number));
       const numbered = items.map(([number, item, text]) => link(item, badge(number), el("span", {}, text)));
-      parts.push(el("p", { class: "quiet" }, failure.claim), facts(what, "what"), facts(failure.causes));
+      const path = model.moment?.path ?? [];
+      const steps = path.map((fact, i) => link({ fact }, badge(i + 1), el("span", {}, fact.text)));
+      parts.push(steps.length === 0 && el("p", { class: "quiet" }, failure.claim));
+      parts.push(facts(what, "what"), facts(failure.causes));
+      parts.push(steps.length > 0 && el("ol", { class: "facts path", "aria-label": "Path" }, steps));
       parts.push(items.length > 0 && el("ol", { class: "facts" }, numbered));
     }
     if (model.progress) {

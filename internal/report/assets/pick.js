@@ -60,7 +60,7 @@ raftcheck.pick = (() => {
     if (fault) return { title: fault.text, lines: [`fault at ${seconds(fault.t)}`] };
     if (fact)
       return {
-        title: `${model.name(fact.replica)} ${fact.text}`,
+        title: model.moment?.path.includes(fact) ? fact.text : `${model.name(fact.replica)} ${fact.text}`,
         lines: [`fact ${item.number}, at ${seconds(fact.t)}`],
       };
     const verb = {

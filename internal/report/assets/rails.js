@@ -242,6 +242,20 @@ raftcheck.rails = (() => {
   function facts(scene) {
     scene.model.moment?.facts.forEach((fact, i) => drawFact(scene, fact, i));
     contradiction(scene);
+    if (!scene.layout.chart) path(scene);
+  }
+
+  // path numbers the steps of these operations below their replicas, side by side where they are too close.
+  function path(scene) {
+    const ends = new Map(); // by replica, where the latest badge is
+    scene.model.moment?.path.forEach((fact, i) => {
+      const lane = scene.layout.lanes[fact.replica];
+      if (!lane) return;
+      const number = i + 1;
+      const px = Math.max(scene.x(fact.t), (ends.get(lane) ?? -Infinity) + radiusOf(number) + 1);
+      ends.set(lane, px + radiusOf(number));
+      badge(scene, px, lane.bottom + 7, number, { fact, number }, scene.colours.accent);
+    });
   }
 
   // contradiction numbers the operations that contradict each other: at the call, and at the replica that answered.
@@ -269,10 +283,10 @@ raftcheck.rails = (() => {
 
   const radiusOf = (sign) => 5 + 4 * String(sign).length;
 
-  function badge(scene, px, y, sign, item) {
+  function badge(scene, px, y, sign, item, colour = scene.colours.bad) {
     const { ctx, colours } = scene;
     const r = radiusOf(sign);
-    ctx.fillStyle = colours.bad;
+    ctx.fillStyle = colour;
     ctx.strokeStyle = colours.panel;
     ctx.lineWidth = 2;
     ctx.beginPath();

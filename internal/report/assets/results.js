@@ -51,7 +51,7 @@
       "header",
       {},
       el("h1", { class: page.verdict === "passed" ? "ok" : "bad" }, title),
-      page.summary.slice(0, -1).map((line) => el("p", { class: "evidence" }, line)),
+      page.verdict !== "failed" && page.summary.slice(0, -1).map((line) => el("p", { class: "evidence" }, line)),
       quiet(...names, page.verdict === "failed" && page.skipped && `${page.skipped.length} skipped`),
       quiet(took >= 0 && began.getFullYear() > 1 && `${date}, took ${duration}`, ...versions),
       (page.origins || []).map((origin) => el("p", { class: "quiet" }, code(origin.command), others)),

@@ -16,9 +16,13 @@ raftcheck.run = (() => {
   const button = (label, title, onclick) => el("button", { type: "button", title, onclick }, label);
 
   // filtersFor returns what to show at first. It leaves out clients and groups that have no part in a failure.
-  function filtersFor({ run, wrong, progress, operations }) {
+  function filtersFor({ run, wrong, progress, moment, operations }) {
     const group = wrong && run.groups?.find((replicas) => replicas.includes(wrong.messages.at(-1).from));
     const shown = { replicas: new Set(group ?? Array(run.replicas).keys()), kinds: new Set(kinds.map(([k]) => k)) };
+    const onPath = (moment?.path ?? []).map((step) => step.replica).filter((replica) => replica >= 0);
+    if (run.groups && !wrong && onPath.length > 0) {
+      shown.replicas = new Set(run.groups.filter((replicas) => replicas.some((i) => onPath.includes(i))).flat());
+    }
     if (wrong || operations.some((op) => op.bad) || (progress && !progress.operation)) shown.kinds.delete("clients");
     return shown;
   }

@@ -168,6 +168,8 @@ func TestContradiction(t *testing.T) {
 	marked := get[[]int](b,
 		`[...new Set(raftcheck.current.boxes().filter(b => b.item.operation?.bad).map(b => b.item.operation.id))]`)
 	require.ElementsMatch(t, f.Moment.Operations, marked)
+	require.NotEmpty(t, f.Failure.Path)
+	require.Len(t, f.Failure.Path, get[int](b, `document.querySelectorAll(".path li").length`))
 	b.scheme("light")
 	b.screenshot("report-contradiction")
 }

@@ -150,7 +150,7 @@ func TestBrokenRaftsFail(t *testing.T) {
 	target.Env = with("costs")
 	r, stdout := execute(t, target, "-run", "agreement/Count")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
-	require.Contains(t, stdout, "Note: a correct Raft may have high costs")
+	require.Contains(t, stdout, "Note: performance warning, not a failure")
 
 	target.Env = with("busy loop")
 	r, stdout = execute(t, target, "-run", "election/InitialElection")

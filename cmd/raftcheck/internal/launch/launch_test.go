@@ -168,7 +168,7 @@ func TestFailingTime(t *testing.T) {
 func TestCostsNameNoOption(t *testing.T) {
 	script := answer(`,"Last":true,"failure":{"property":"Efficiency"}`)
 	_, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")
-	require.Contains(t, out, "Note: a correct Raft may have high costs")
+	require.Contains(t, out, "Note: performance warning, not a failure")
 }
 
 func TestSeedsAndMore(t *testing.T) {

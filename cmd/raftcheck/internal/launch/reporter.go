@@ -42,7 +42,7 @@ func newReporter(target Target, stdout io.Writer) *reporter {
 func (r *reporter) Report(line results.Line, _ string) {
 	if run := line.Run; run != nil && run.Excuse != "" && run.Failure.Property.Class() == rules.Performance {
 		withoutOption := *run // the subcommands do not have the option that the driver names
-		withoutOption.Excuse = "a correct Raft may have high costs"
+		withoutOption.Excuse = "performance warning, not a failure"
 		line.Run = &withoutOption
 	}
 	r.progress.Add(line)

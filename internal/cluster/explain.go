@@ -1,0 +1,17 @@
+package cluster
+
+import "github.com/raftcheck/raftcheck/internal/rules"
+
+// explain implements [sim.Hooks.Explain].
+func (c *Cluster) explain(r *rules.Result) (bug, cause, context rules.Explanation) {
+	p := r.Failure.Property
+	if repeat := c.failedRepeat.Load(); repeat != nil && (p == rules.NoPanic || p == rules.NoExit) {
+		bug.Causes = []string{*repeat}
+	}
+
+	commands := map[string]int{}
+	for text, operation := range c.started.Range {
+		commands[text.(string)] = operation.(int)
+	}
+	return bug, cause, r.ExplainPath(commands)
+}
