@@ -61,7 +61,7 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	shown := s.alone(r.Answer)
 	replayed := ""
 	if s.claimReplay(*r) {
-		s.reportEarly(*r)
+		s.reportEarly(ctx, *r)
 		shown, r.Divergence = s.replay(ctx, *r, shrinks)
 		replayed = "  replayed:  " + cmp.Or(r.Divergence, fmt.Sprintf("same trace (%d events)", r.Events)) + "\n"
 	}
@@ -81,11 +81,29 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 }
 
 // reportEarly saves and reports a failure before it is replayed and shrunk, so that it survives a kill of raftcheck.
-func (s *task) reportEarly(r run) {
-	if r.Failed() {
-		_ = s.saveFiles(&r, s.alone(r.Answer)) // The final report writes the same files, and reports an error.
-		s.reporter.Report(results.Line{Found: &r.Run}, "")
+func (s *task) reportEarly(ctx context.Context, r run) {
+	if !r.Failed() {
+		return
 	}
+
+	shown := r.Answer
+	if s.Scenario.Service != nil && r.Failure.Property == rules.Linearizability {
+		shown = s.withContents(ctx, shown) // Only the messages show what became of a service's operations.
+	}
+	_ = s.saveFiles(&r, s.alone(shown)) // The final report writes the same files, and reports an error.
+	s.reporter.Report(results.Line{Found: &r.Run}, "")
+}
+
+// withContents runs a failed seed once more with the contents of messages. If that run differs, it returns the first.
+func (s *task) withContents(ctx context.Context, failed worker.Answer) worker.Answer {
+	once := s.alone(failed)
+	once.Trace = "" // Without an expected trace, the worker starts no search.
+	const noShrinking = false
+	again, err := s.rerun(ctx, once, noShrinking)
+	if err != nil || !isSame(again, failed) {
+		return failed
+	}
+	return again
 }
 
 // maxExcusedEvents is the length of the longest excused run that is replayed unasked. A known livelock can have ten
