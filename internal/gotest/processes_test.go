@@ -69,7 +69,7 @@ func TestEventsBeforeAnExit(t *testing.T) {
 func filesIn(t *testing.T, dir string) map[string]string {
 	files := map[string]string{}
 	require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() && d.Name() != "goroutines.txt" {
+		if err == nil && !d.IsDir() && d.Name() != "stacks.txt" {
 			files[path] = differs.ReplaceAllString(read(t, path, ""), "T")
 		}
 		return err

@@ -24,6 +24,9 @@ func (c *Cluster) isMachineLocal(address string) bool {
 		!slices.ContainsFunc(c.machines, func(m *Machine) bool { return Host(m.number) == parsed.Addr().String() })
 }
 
+// hostField tells users of both front ends where to find a server's address.
+const hostField = "Node.Host, or {{.Host}} in a YAML file"
+
 // DescribeRefusals returns a sentence for each address that has refused a connection since a time. Those of the
 // clients come first.
 func (c *Cluster) DescribeRefusals(since time.Duration) (sentences []string) {
@@ -36,7 +39,7 @@ func (c *Cluster) DescribeRefusals(since time.Duration) (sentences []string) {
 		}
 		text := fmt.Sprintf("connects to %s, where nothing listens", r.address)
 		if c.isMachineLocal(r.address) {
-			text += ". This is its own machine; a server is at Node.Host"
+			text += ". This is its own machine; a server is at " + hostField
 		}
 		if r.from == c.config.Servers {
 			ofClients = append(ofClients, "the client "+text)
@@ -59,7 +62,7 @@ func (m *Machine) DescribeListeners() string {
 	var addresses []string
 	for _, l := range m.instance.sockets.listeners {
 		if m.cluster.isMachineLocal(l.address) {
-			l.address += " (which other machines cannot reach; use Node.Host)"
+			l.address += " (which other machines cannot reach; use " + hostField + ")"
 		}
 		addresses = append(addresses, l.address)
 	}

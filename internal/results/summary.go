@@ -57,16 +57,16 @@ func describeProgram(e rules.ProgramEvidence) []string {
 	if e.Compared > 0 {
 		copies = plural(e.Compared, "value") + " of the servers' own copies compared"
 	}
-	snapshots := "no snapshot was seen"
+	snapshots := "" // Without a decoder they are invisible. With one, a note says if there were none.
 	if e.Snapshots > 0 {
-		snapshots = plural(e.Snapshots, "message") + " with a snapshot"
+		snapshots = plural(e.Snapshots, "message") + " with a snapshot; "
 	}
 
 	lines := []string{
 		fmt.Sprintf("%s acknowledged during faults, and %d between them; up to %s, and values of up to %s",
 			plural(e.WritesInFaults, "write"), e.WritesBetween,
 			plural(e.MaxKeys, "key"), plural(e.MaxValueBytes, "byte")),
-		fmt.Sprintf("a server was away %s while the others had to serve; %s; %s",
+		fmt.Sprintf("a server was away %s while the others had to serve; %s%s",
 			plural(e.Outages, "time"), snapshots, copies),
 	}
 	if parts := describeOptionalChecks(e); parts != nil {

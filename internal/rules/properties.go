@@ -227,7 +227,7 @@ var properties = map[Property]struct {
 	ContractProgram: {NoVerdict, "the test describes the program wrongly (programiface.Program)"},
 	SharedState:     {Contract, "nodes share data without sending it in a message"},
 	ServerError:     {Contract, "a server of a program exited by itself"},
-	NoPanic:         {Contract, "the implementation panicked, or ended a goroutine that called it"},
+	NoPanic:         {Contract, "the implementation panicked or crashed"},
 	NoExit:          {Contract, "the implementation ended its process"},
 	NoRace: {Contract,
 		"two goroutines or threads accessed the same memory without synchronization, and one of them wrote"},

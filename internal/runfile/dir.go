@@ -13,16 +13,16 @@ import (
 
 // The files in the directory of a run.
 const (
-	Name           = "run.json"
-	ReportName     = "report.md"
-	ReplayName     = "replay.json" // see package saved
-	TraceName      = "trace.txt"
-	HistoryName    = "history.jsonl"
-	GoroutinesName = "goroutines.txt"
-	LogName        = "replicas.log"
-	ScheduleName   = "schedule.json" // a reduced scenario
-	DiskName       = "disk.tar.gz"   // the files with which a store has failed
-	ClientLogName  = "client.log"    // of a whole program
+	Name          = "run.json"
+	ReportName    = "report.md"
+	ReplayName    = "replay.json" // see package saved
+	TraceName     = "trace.txt"
+	HistoryName   = "history.jsonl"
+	StacksName    = "stacks.txt"
+	LogName       = "replicas.log"
+	ScheduleName  = "schedule.json" // a reduced scenario
+	DiskName      = "disk.tar.gz"   // the files with which a store has failed
+	ClientLogName = "client.log"    // of a whole program
 	// ShrunkDir is the directory for the run of a reduced scenario, below that of the whole one.
 	ShrunkDir = "shrunk"
 )
@@ -32,7 +32,7 @@ func ServerFilesName(server int) string { return fmt.Sprintf("server%d.tar.gz", 
 
 var (
 	names = []string{
-		Name, ReportName, TraceName, HistoryName, GoroutinesName, LogName, ScheduleName, DiskName, ClientLogName,
+		Name, ReportName, TraceName, HistoryName, StacksName, LogName, ScheduleName, DiskName, ClientLogName,
 		ReplayName,
 	}
 	serverFilesName = regexp.MustCompile(`^server\d+\.tar\.gz$`)

@@ -49,7 +49,7 @@ func (e Execution) files() map[string][]byte {
 		files[runfile.HistoryName] = history.Bytes()
 	}
 	if e.Run.Failure != nil && e.Run.Failure.Detail != "" {
-		files[runfile.GoroutinesName] = []byte(e.Run.Failure.Detail)
+		files[runfile.StacksName] = []byte(e.Run.Failure.Detail)
 	}
 	if e.Result.Archive != nil {
 		if archive, err := e.Result.Archive(); err == nil {

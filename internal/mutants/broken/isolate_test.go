@@ -27,7 +27,7 @@ func TestIsolation(t *testing.T) {
 	text := ending(t, "^TestEnding$/^(Before|Panics|Fatal|Exits|ExitsWell|MapRace|After)$", time.Second)
 	require.Contains(t, text, "--- PASS: TestEnding/Before")
 	require.Regexp(t,
-		`ending/Panics, seed 1: Panic at [\d.]+s: the implementation panicked, or ended a goroutine that called it
+		`ending/Panics, seed 1: Panic at [\d.]+s: the implementation panicked or crashed
  +the process crashed with a panic: out of luck
  +in \S+/broken\.panics \(.*/isolate_test\.go:\d+\)`, text)
 	require.Regexp(t, `ending/Fatal, seed 1: Exit at [\d.]+s: .*

@@ -149,8 +149,9 @@ func (v *Validator) awaitReplication(client *workload.Client, since time.Duratio
 	f := v.sim.Failure(rules.ContractProgram, fmt.Sprintf("the servers are not one cluster: a write has succeeded, "+
 		"but the servers %v have got no data from any other server for %v", isolated, v.timeout()))
 	f.Causes = []string{
-		"each server must get the addresses of the others, from Node.Hosts or Node.List. " +
-			"If a server can only join a cluster that has a leader, set Program.Joins",
+		"each server must get the addresses of the others, " +
+			"from Node.Hosts or Node.List ({{.Hosts}} in a YAML file). " +
+			"If a server can only join a cluster that has a leader, set Program.Joins (joins: true)",
 		v.describeSockets(since),
 	}
 	for _, i := range isolated {
