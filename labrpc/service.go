@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/internal/debugger/breakpoint"
 	"github.com/raftcheck/raftcheck/internal/payload"
 )
 
@@ -135,6 +136,7 @@ func distinctNames(a, b reflect.Type) (nameA, nameB string) {
 func (m method) invoke(arguments payload.Payload) (a answer, err error) {
 	defer func() {
 		if v := recover(); v != nil {
+			breakpoint.Crashed()
 			err = &PanicError{Method: m.name, Value: v, Stack: debug.Stack()}
 		}
 	}()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
@@ -114,7 +115,7 @@ func (w *watchdog) checkLimits(now time.Time) *Outcome {
 
 // timeout returns how long the run may make no progress.
 func (w *watchdog) timeout() time.Duration {
-	if w.last.HasResult {
+	if w.last.HasResult && w.limits.Timeout != debugger.NoTimeout {
 		return min(w.limits.Timeout, timeoutAfterResult)
 	}
 	return w.limits.Timeout

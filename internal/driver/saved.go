@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/report/markdown"
 	"github.com/raftcheck/raftcheck/internal/results"
@@ -83,6 +84,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 	failsAgain := r.Failure != nil && r.Failure.Property == f.Property
 	switch {
 	case s.plan.isWhatIf(): // Changes name exact times, which no variation has.
+	case debugger.Requested() != nil: // Debugging needs only this run.
 	case failsAgain && request.For > 0:
 		err = s.topUp(ctx, request, o)
 	case r.Failure == nil:

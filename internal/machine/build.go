@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
@@ -203,7 +204,11 @@ func (c compiler) server(main, output string) error {
 		}
 		return err
 	}
+	if err := c.listSources(dir, target, flags); err != nil {
+		return err
+	}
 	flags = append(flags, buildFlags...)
+	flags = append(flags, debugger.Requested().BuildFlags()...)
 	if c.race {
 		flags = append(flags, "-race")
 	}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -29,6 +30,8 @@ type Config struct {
 	Members raftiface.Membership
 	// LogsCalls means that supervisors report each syscall. See [Cluster.Calls].
 	LogsCalls bool
+	// Debug, if not nil, stops a server for a debugger.
+	Debug *debugger.Request
 
 	// noShortcuts is [supervisor.Config.NoShortcuts]. Only tests set it.
 	noShortcuts bool

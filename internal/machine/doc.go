@@ -22,6 +22,7 @@
 //	step.go         runs a process for one step, and applies its records
 //	process_*.go    the real process; spawn_linux.go starts it
 //	native.go       a program in any language, under package supervisor; symbols.go names its functions
+//	lines.go        the source lines of its stack frames
 //	affinity_*.go   keeps such a program on one CPU
 //	connections.go  TCP and UDP on top of labrpc; packets.go describes packets for the trace
 //	flow.go         the segments and the windows of a connection
@@ -36,6 +37,7 @@
 //	cpu.go          how much CPU time it may use
 //	scratch.go      synced files outside of the disk, which a restart loses
 //	stderr.go       panics and sanitizer reports of a native program
+//	debugger.go     hands a process to Delve or gdb
 //	clock.go        the clocks of a machine
 //	confined.go     a process without files and network, for code that is not trusted; confine/ has its limits
 //

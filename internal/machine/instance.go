@@ -33,6 +33,7 @@ type instance struct {
 	stderr       *stderr
 	cpu          cpuUsage
 	wasPreempted bool // see [protocol.Preempted]
+	isDebugged   bool // the process has been handed to a debugger
 
 	sockets sockets
 
@@ -121,6 +122,9 @@ func (in *instance) destroy() {
 	in.pending = nil
 	in.Machine.instance = nil
 	in.cancelStep()
+	if in.isDebugged {
+		in.cluster.config.Debug.NoteEnd(in.cluster.net.Now())
+	}
 	in.closeProcess()
 	in.findUntrackedChanges()
 	for _, e := range in.remoteEndpoints() {

@@ -123,6 +123,8 @@ func (m *Machine) Start(net *labrpc.Network, node *labrpc.Node, command Command,
 	start := startBuilt
 	if command.IsNative {
 		start = m.startSupervisor
+	} else if m.debugDir() != "" {
+		command.Path, command.Args = m.cluster.config.Debug.Traceable(command.Path, command.Args)
 	}
 	p, err := start(command, m.rand.Uint64(), m.files.dir)
 	if err != nil {

@@ -50,6 +50,7 @@ func (m *Machine) startSupervisor(command Command, seed uint64, root string) (*o
 		Disk: root, Home: home, Dir: cmp.Or(command.Dir, supervisor.Root), HasControl: command.HasControl,
 		DelaysSysmon: m.isClient() || delaysSysmon(m.cluster.config.Seed),
 		NoShortcuts:  m.cluster.config.noShortcuts,
+		DebugDir:     m.debugDir(),
 	})
 	env := []string{supervisor.Variable + "=" + string(config), "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1"}
 	self := Command{Path: "/proc/self/exe", Args: []string{"raftcheck supervisor"}, IsNative: true}
@@ -97,7 +98,7 @@ func (in *instance) applySupervisorRecord(r protocol.Record) {
 		in.supervised = &Exit{
 			Status:    int(exited.Status),
 			Crash:     cmp.Or(symbolize(crash), in.stderr.panicBefore(int(exited.Status))),
-			Place:     strings.Join(placesOf(crash), ""),
+			Place:     strings.Join(placesOf(crash, withLines), ""),
 			Sanitizer: in.stderr.reports.Report(),
 			TooLarge:  exited.Cause == protocol.ByMemoryLimit,
 			Killed:    exited.Cause == protocol.ByHost,

@@ -61,6 +61,7 @@ func (in *instance) cancelStep() {
 // step lets the process run until all its threads block, applies its records, and reports an exit.
 func (in *instance) step() {
 	in.cancelStep()
+	in.stopIfDue()
 	monotonic, wall := in.clock.read(in.cluster.net.Now())
 	in.process.inbox.Append(protocol.StepArgs{Monotonic: monotonic, Wall: wall}.Record())
 

@@ -82,11 +82,12 @@ func demangle(name string) string {
 	return cmp.Or(strings.Join(parts, "::"), name)
 }
 
-// symbolize adds the names of the functions to the frames in a text.
+// symbolize adds the function names and source lines to the frames in a text.
 func symbolize(text string) string {
 	return frameLine.ReplaceAllStringFunc(text, func(line string) string {
 		frame := frameLine.FindStringSubmatch(line)
-		return fmt.Sprintf("\t%s (%s+0x%s)", cmp.Or(nameOf(frame), "?"), path.Base(frame[1]), frame[2])
+		position := cmp.Or(lineOf(frame), path.Base(frame[1])+"+0x"+frame[2])
+		return fmt.Sprintf("\t%s (%s)", cmp.Or(nameOf(frame), "?"), position)
 	})
 }
 
@@ -96,9 +97,15 @@ var (
 	runtimeFunction = regexp.MustCompile(`^<?&?(std|core|alloc)::|^(syscall|os|io|bufio|runtime|internal/.*)\.|^__`)
 )
 
+// These name the last argument of [placesOf]. Text that enters the trace has no lines, because any edit moves them.
+const (
+	withLines    = true
+	withoutLines = false
+)
+
 // placesOf names the program's innermost function in a stack trace and its caller, as in "save, from main". The result
 // has that one element, or none if all frames belong to the runtime.
-func placesOf(frames string) []string {
+func placesOf(frames string, addsLines bool) []string {
 	var names []string
 	for _, frame := range frameLine.FindAllStringSubmatch(frames, -1) {
 		file := path.Base(frame[1])
@@ -109,7 +116,11 @@ func placesOf(frames string) []string {
 		if name == "" && names != nil { // One address is enough for addr2line.
 			break
 		}
-		names = append(names, cmp.Or(name, file+"+0x"+frame[2]))
+		name = cmp.Or(name, file+"+0x"+frame[2])
+		if addsLines && lineOf(frame) != "" {
+			name += " (" + path.Base(lineOf(frame)) + ")"
+		}
+		names = append(names, name)
 		if len(names) == 2 { // the function and its caller
 			break
 		}

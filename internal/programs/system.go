@@ -68,6 +68,7 @@ func (r runner) run(t *testing.T) (result *rules.Result, calls []machine.Call) {
 		Timeout:   idleTimeout,
 		Decode:    r.setup.Decode,
 		LogsCalls: r.logsSyscalls,
+		Debug:     r.config.Debug,
 	})
 	if err != nil {
 		f := &rules.Failure{Property: rules.Harness, What: []string{err.Error()}, External: true}
@@ -102,6 +103,7 @@ func (r runner) run(t *testing.T) (result *rules.Result, calls []machine.Call) {
 // simConfig adapts the scenario's configuration to the program.
 func (r runner) simConfig() sim.Config {
 	config := r.config
+	config.Debug = nil // The machines stop the server's process, and not this one.
 	config.Implementation = r.setup.Implementation()
 	config.Implementation.MayLeak = true // The servers are other processes, so they cannot leak goroutines here.
 	if r.setup.Joins {                   // The protocol invariants see a cluster that grows from one member.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/debugger/breakpoint"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -142,6 +143,7 @@ func (cl *port) call(what any, f func() error) (err error, answered bool) {
 		defer func() {
 			switch v := recover(); {
 			case v != nil:
+				breakpoint.Crashed()
 				c.ReportPanic(v, debug.Stack(), "client %d panicked during %v: %v", cl.ID, what, v)
 			case !returned && !c.HasEnded():
 				c.ReportPanic(nil, debug.Stack(), "client %d %s during %v", cl.ID, labrpc.Goexit, what)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/debugger/breakpoint"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -70,6 +71,7 @@ func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
 		v := recover()
 		switch {
 		case v != nil:
+			breakpoint.Crashed()
 			s.ReportPanic(v, debug.Stack(), "replica %d panicked in %s: %v", node, name, v)
 		case !returned && !in.IsDown(): // A peer may end the goroutines of a killed replica.
 			s.ReportPanic(nil, debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)

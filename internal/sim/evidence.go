@@ -81,6 +81,7 @@ func (s *Sim) CountIfBlocked(change func()) {
 
 // recordNetwork records an event of the network.
 func (s *Sim) recordNetwork(e trace.Event) {
+	s.pauseIfDue(e)
 	if e.Kind == trace.LinkChanged && e.Text != trace.LinkOpen {
 		s.evidence.blocked.Add(1)
 	}

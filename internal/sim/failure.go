@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/debugger/breakpoint"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -69,12 +70,14 @@ func (s *Sim) ReportPanic(value any, stack []byte, what string, args ...any) {
 
 // reportUncaught reports a panic that would end the process. Only the goroutine ends then.
 func (s *Sim) reportUncaught(value any) {
+	breakpoint.Crashed()
 	stack := debug.Stack()
 	s.ReportPanic(value, stack, "%s panicked: %v\n  in %s", s.describeCaller(), value, bubble.Foreign(string(stack)))
 }
 
 // reportExit reports a call of os.Exit, and ends the goroutine in place of the process.
 func (s *Sim) reportExit(code int) {
+	breakpoint.Crashed()
 	stack := string(debug.Stack())
 	f := s.Failure(rules.NoExit, fmt.Sprintf("%s ended the process with exit code %d, by os.Exit or log.Fatal",
 		s.describeCaller(), code))

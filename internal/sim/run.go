@@ -23,11 +23,13 @@ type lifecycle struct {
 	ended      atomic.Int64    // the virtual time at the end of the scenario, or 0
 	clock      atomic.Int64    // the virtual time, for the watchdog outside of the bubble
 	printed    atomic.Int64    // bytes that nodes printed
+	hasPaused  atomic.Bool     // for [Config.Debug]
 }
 
 // Run starts the nodes, runs a scenario in virtual time, and returns the checked result. The first failure ends the
 // scenario.
 func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
+	s.awaitDebugger()
 	outcome := bubble.Run(t, s.TimingSeed(), s.config.Limits, s.progress, func() {
 		s.runInBubble(scenario)
 		if s.system.End != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -66,6 +67,8 @@ type Config struct {
 	Limits bubble.Limits
 	// Date is what the wall clocks of simulated machines show at the start.
 	Date time.Time
+	// Debug, if not nil, stops a node for a debugger.
+	Debug *debugger.Request
 }
 
 // TimingSeed returns the seed for everything that [Config.Variation] changes.
@@ -282,6 +285,7 @@ func (s *Sim) record(kind trace.Kind, node int, e trace.Event) {
 	e.Kind = kind
 	e.From = node
 	e.To = noNode
+	s.pauseIfDue(e)
 	s.triggers.observe(e)
 	s.observer.Add(e)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -29,6 +30,9 @@ func (c Case) SystemName() string {
 
 // WallTimeout returns the real time for which a run may be without progress.
 func (c Case) WallTimeout() time.Duration {
+	if debugger.Requested().HasSession() {
+		return debugger.NoTimeout
+	}
 	return cmp.Or(c.Implementation.WallTimeout, defaultWallTimeout)
 }
 

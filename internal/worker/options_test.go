@@ -3,10 +3,13 @@ package worker
 import (
 	"flag"
 	"reflect"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
@@ -34,4 +37,15 @@ func TestIgnoring(t *testing.T) {
 	o := Options{Ignore: " One Vote,,Persist Before Reply"}.Ignoring(rules.PersistBeforeReply)
 	require.Equal(t, []rules.Property{rules.PersistBeforeReply, rules.OneVote}, o.Ignored())
 	require.NoError(t, o.Validate(""))
+}
+
+// The limits of the driver, the watchdog and the machines all derive from this timeout.
+func TestDebuggerLiftsWallTimeout(t *testing.T) {
+	timeoutWith := func(r debugger.Request) time.Duration {
+		name, value, _ := strings.Cut(r.Env(), "=")
+		t.Setenv(name, value)
+		return Case{}.WallTimeout()
+	}
+	require.Equal(t, defaultWallTimeout, timeoutWith(debugger.Request{Unoptimized: true}))
+	require.Equal(t, debugger.NoTimeout, timeoutWith(debugger.Request{Dir: t.TempDir()}))
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
@@ -277,6 +278,7 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 		Variation:     o.Variation,
 		Limits:        bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
 		ClientPrinted: w.clientPrinted,
+		Debug:         debugger.Requested().For(w.name, seed),
 	})
 }
 

@@ -111,6 +111,11 @@ var Loops [16]Loop
 //go:linkname Pause runtime.bubblePause
 var Pause bool
 
+// Debugged keeps real time from ending the time slices of a bubble, because it also passes at a breakpoint.
+//
+//go:linkname Debugged runtime.bubbleDebugged
+var Debugged bool
+
 // DiskCalls is indexed by syscall number. A nonzero element sends that syscall to [DiskCall], and its bit 2<<i marks
 // argument i as a pointer. It only has an effect on Linux.
 //

@@ -1,5 +1,7 @@
 package supervisor
 
+import "syscall"
+
 // Variable is the environment variable that turns a process into a supervisor, if its binary links this package.
 // Its value is a [Config] as JSON.
 const Variable = "RAFTCHECK_SUPERVISOR"
@@ -19,6 +21,9 @@ const Control = 3
 
 // Forbidden is the exit status of a supervisor that the host does not allow to mount file systems.
 const Forbidden = 77
+
+// DebugSignal, in a record from the test, makes the supervisor wait for gdb. The program does not get it.
+const DebugSignal = syscall.SIGTRAP
 
 // A Config describes the program that a supervisor runs.
 type Config struct {
@@ -43,4 +48,6 @@ type Config struct {
 	DelaysSysmon bool
 	// NoShortcuts turns off the answering of syscalls inside the program, to test that it does not change a run.
 	NoShortcuts bool
+	// DebugDir is the directory of a debugging session, or "" if the test will not send [DebugSignal].
+	DebugDir string
 }

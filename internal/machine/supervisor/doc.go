@@ -31,6 +31,7 @@
 //	memory.go      access to a tracee's memory
 //	watchdog.go    threads that make no syscalls, and the memory limit
 //	stack.go       stack traces, with ehframe.go for the unwinding rules
+//	debug.go       breakpoints and single steps, with gdbremote.go for gdb's protocol
 //	host.go        the supervisor's own syscalls
 //	linux.go       the constants and structs that package unix lacks
 //

@@ -102,6 +102,7 @@ func (p *process) reap() {
 		return
 	}
 
+	p.reportExitToGDB()
 	s.tasks.processes = without(s.tasks.processes, p)
 	if p == s.tasks.main {
 		s.exitWithMain() // does not return

@@ -54,6 +54,7 @@ const (
 	SA_NOCLDSTOP = 0x1
 	SA_RESTART   = 0x10000000
 	SI_USER      = 0
+	SI_KERNEL    = 0x80
 	SI_TIMER     = -2
 )
 

@@ -93,12 +93,11 @@ func (t *thread) resume(request uintptr) {
 	signal := noSignal
 	for {
 		s.shared.clock.now = s.clock.now
+		next := request
 		if t.watch.isSingleStepping() {
-			t.ptraceResume(unix.PTRACE_SINGLESTEP, signal)
-		} else {
-			t.ptraceResume(request, signal)
+			next = unix.PTRACE_SINGLESTEP
 		}
-		status := t.waitForStop()
+		status := t.runToStop(next, signal)
 		s.clock.now = s.shared.clock.now // Each shortcut has advanced it.
 		if usesKernel {
 			s.hostEvents++
@@ -134,6 +133,7 @@ func (t *thread) handleStop(status unix.WaitStatus, request uintptr) (deliver un
 		return noSignal, true
 	case unix.PTRACE_EVENT_EXEC:
 		t.handleExec()
+		t.reportExecToGDB()
 		return noSignal, false
 	case unix.PTRACE_EVENT_CLONE, unix.PTRACE_EVENT_FORK, unix.PTRACE_EVENT_VFORK:
 		t.attachChild(event)

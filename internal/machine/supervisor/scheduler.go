@@ -78,7 +78,9 @@ func (s *supervisor) beginStep() {
 			s.setClocks(step.Monotonic, step.Wall)
 			s.sched.stepEnd = s.clock.now + maxStepDuration
 		case protocol.Signal:
-			if s.tasks.main != nil {
+			if unix.Signal(r.Signal().Signal) == DebugSignal {
+				s.debug.isWanted = true
+			} else if s.tasks.main != nil {
 				s.tasks.main.sendSignal(unix.Signal(r.Signal().Signal))
 			}
 		case protocol.Stall:

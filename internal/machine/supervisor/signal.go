@@ -156,6 +156,7 @@ func (t *thread) recordCrashSignal(signal unix.Signal) {
 	state := t.readSignalState()
 	if isFatal := !state.caught.has(signal) && !state.ignored.has(signal); isFatal {
 		t.crash = fmt.Appendf(nil, "thread %q got signal %d (%v)\n%s", t.name, signal, signal, t.stackTraceFrom(origin))
+		t.stopForGDB(signal, "")
 	}
 }
 

@@ -21,7 +21,7 @@ type supervisor struct {
 	random *rand.Rand
 	source *rand.PCG // the state of random
 
-	// usesShortcuts is the opposite of [Config.NoShortcuts].
+	// usesShortcuts is false with [Config.NoShortcuts], and for gdb, which cannot step through patched code.
 	usesShortcuts bool
 
 	clock    clock
@@ -33,6 +33,7 @@ type supervisor struct {
 	aio      aioState
 	log      syscallLog
 	syscalls syscallIndex
+	debug    debugState
 
 	// childEvents counts the events after which a blocked wait4 may succeed, and lockEvents those that may have
 	// released a file lock. See [thread.executeOrBlock].
@@ -98,7 +99,8 @@ func init() {
 func (s *supervisor) run(config Config) {
 	runtime.LockOSThread() // Only the thread that has started a program can trace it.
 	s.sched.delaysSysmon = config.DelaysSysmon
-	s.usesShortcuts = !config.NoShortcuts
+	s.usesShortcuts = !config.NoShortcuts && config.DebugDir == ""
+	s.debug.openDir(config.DebugDir)
 
 	must(devices.Start(devices.Process{
 		Kernel: rawFileSyscall,

@@ -13,7 +13,7 @@ import (
 )
 
 // features are the columns of the table.
-var features = [...]string{"Fails", "Replays", "Shrinks", "ShrunkLineFails", "WhatIf", "Page", "CI"}
+var features = [...]string{"Fails", "Replays", "Shrinks", "ShrunkLineFails", "WhatIf", "Page", "CI", "Debug"}
 
 // table has a row for each subject. subjects_test.go has the subjects, and features_test.go the checks.
 var table = []struct {
@@ -21,14 +21,14 @@ var table = []struct {
 	make  func(*testing.T) subject
 	cells cells
 }{
-	{"Raft", raft, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci}},
-	{"Service", service, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci}},
-	{"Program", program, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci}},
-	{"Command", command, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci}},
-	{"Store", store, cells{fails, replays, shrinksInPlace, noSchedule, noChanges, page, ci}},
-	{"Lab", lab, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, noGoTest}},
-	{"GradedLab", gradedLab, cells{fails, replays, onlyResults, onlyResults, whatIf, page, noGoTest}},
-	{"Node", node, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, noGoTest}},
+	{"Raft", raft, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci, debugsReference}},
+	{"Service", service, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci, debugsReference}},
+	{"Program", program, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci, debugsProgram}},
+	{"Command", command, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, ci, debugsCommand}},
+	{"Store", store, cells{fails, replays, shrinksInPlace, noSchedule, noChanges, page, ci, noDebugger}},
+	{"Lab", lab, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, noGoTest, debugsLab}},
+	{"GradedLab", gradedLab, cells{fails, replays, onlyResults, onlyResults, whatIf, page, noGoTest, noDebugger}},
+	{"Node", node, cells{fails, replays, shrinks, shrunkLineFails, whatIf, page, noGoTest, noDebugger}},
 }
 
 // These are the empty cells.
@@ -41,6 +41,8 @@ var (
 		"a grade needs only results, so no failure runs again; a student shrinks it without -grade")
 	noGoTest = empty(refusesCI,
 		"ci runs Go tests that call the suites, and this subject has none: its own subcommand is the gate")
+	noDebugger = empty(refusesDebug,
+		"a store has no nodes, graded code is confined, and a node of raftcheck run can be in any language")
 )
 
 // A cell checks a feature with the failure of a subject.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/process"
 )
@@ -108,7 +109,9 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 
 // build compiles the test.
 func (b *builder) build(ctx context.Context) (output []byte, err error) {
-	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", b.binary(), "./" + testPackage}
+	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", b.binary()}
+	args = append(args, debugger.Requested().BuildFlags()...)
+	args = append(args, "./"+testPackage)
 	if b.race {
 		args = append([]string{"-race"}, args...)
 	}

@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/saved"
+	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
 // locate finds the system under test in the user's checkout, unless the arguments name it.
@@ -96,8 +98,8 @@ func contains(dir, path string) bool {
 	return err == nil && filepath.IsLocal(relative)
 }
 
-// command returns the front end's command for the saved run.
-func (r *replay) command(ctx context.Context) (*exec.Cmd, error) {
+// command returns the front end's command for the saved run. debug may be nil.
+func (r *replay) command(ctx context.Context, debug *debugger.Request) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -109,7 +111,11 @@ func (r *replay) command(ctx context.Context) (*exec.Cmd, error) {
 		if f.Origin.Exact {
 			words = []string{self, "exact", "--"}
 		}
-		words = slices.Concat(words, []string{"go", "test"}, gotest.ReplayArgs(f, r.out), r.args)
+		words = append(words, "go", "test")
+		if debug != nil { // go test strips a binary that it does not keep.
+			words = append(words, "-o="+r.binaryPath())
+		}
+		words = slices.Concat(words, debug.BuildFlags(), gotest.ReplayArgs(f, r.out), r.args)
 	} else {
 		pattern := regexp.QuoteMeta(f.Suite) + "/^" + regexp.QuoteMeta(f.Scenario) + "$"
 		flags := append([]string{"-run=" + pattern, fmt.Sprint("-seed=", f.Seed), "-o=" + r.out}, f.Options.Args("")...)
@@ -118,6 +124,10 @@ func (r *replay) command(ctx context.Context) (*exec.Cmd, error) {
 
 	command := exec.CommandContext(ctx, words[0], words[1:]...)
 	command.Env = append(os.Environ(), r.request.Env())
+	command.Env = append(command.Env, terminal.RelayVar+"="+os.DevNull) // Only this process may draw on the terminal.
+	if debug != nil {
+		command.Env = append(command.Env, debug.Env())
+	}
 	process.TerminateGroupOnCancel(command)
 	command.WaitDelay = 10 * time.Second
 	return command, nil

@@ -1,7 +1,8 @@
 // Package replay runs a saved failure again, and says whether it is fixed. It is the subcommand replay of raftcheck.
 //
 // It starts the front end that found the failure (command.go) with a [saved.Request]. That front end builds the user's
-// present code, and its driver answers with a [saved.Outcome], which print.go explains.
+// present code, and its driver answers with a [saved.Outcome], which print.go explains. With -debug,
+// debug.go runs it under a debugger instead, which stops where stop.go says.
 package replay
 
 import (
@@ -16,6 +17,7 @@ import (
 	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/results"
@@ -33,6 +35,8 @@ type replay struct {
 	args    []string       // those after --
 	base    string         // the directory that has the regressions of the system under test
 	out     string         // the new directory for the results, so that the saved ones stay as they are
+
+	debugFlags debugFlags
 }
 
 // Main is the subcommand. Its exit code is 0 for a confirmed fix, 1 if a run fails, and 2 if it cannot tell.
@@ -50,6 +54,7 @@ func parse(args []string, stdout io.Writer) (*replay, error) {
 	change := flags.String("change", "", "`CHANGES` to the run, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
 	flags.DurationVar(&r.request.For, "for", 0, fmt.Sprintf("run variations for at most this `TIME`: "+
 		"to confirm a fix (default %v), or to measure how often the unfixed code fails", driver.DefaultConfirmTime))
+	r.debugFlags.define(flags)
 	if i := slices.Index(args, "--"); i >= 0 {
 		args, r.args = args[:i], args[i+1:]
 	}
@@ -80,43 +85,63 @@ func parse(args []string, stdout io.Writer) (*replay, error) {
 	if options.Change != "" && r.request.For > 0 {
 		return nil, errors.New("-for runs variations, but changes name the events of one run")
 	}
-	return r, options.Validate("")
+	return r, cmp.Or(options.Validate(""), r.checkDebugFlags())
 }
 
 func (r *replay) run(ctx context.Context, stdout, stderr io.Writer) (exit int, err error) {
 	if err := r.locate(ctx); err != nil {
 		return 0, err
 	}
-	r.out, err = os.MkdirTemp("", "raftcheck-replay-")
-	if err != nil {
-		return 0, err
-	}
-	r.request.OutcomePath = filepath.Join(r.out, "outcome.json")
-	command, err := r.command(ctx)
-	if err != nil {
-		return 0, err
-	}
-	var output process.Tail
-	command.Stdout, command.Stderr = &output, &output
-
 	f := r.failure
 	terminal.Println(stdout, terminal.Printable(
 		fmt.Sprintf("Replaying %s/%s, seed %d, which violated %s.", f.Suite, f.Scenario, f.Seed, f.Property)))
-	stopProgress := terminal.ShowProgress(stderr, r.progress)
-	ended := command.Run() // The outcome decides, because the front end does not know what confirms a fix.
-	stopProgress()
-
-	outcome, err := r.request.Outcome()
-	if err != nil {
-		reason := cmp.Or(context.Cause(ctx), ended, fmt.Errorf("%s was skipped or does not exist", f.Task()))
-		return 0, fmt.Errorf("the failure did not run (%w):\n%s", reason, output.String())
+	if r.debugFlags.isOn {
+		return r.debug(ctx, stdout, stderr)
 	}
-	if err := os.WriteFile(r.outputPath(), []byte(outcome.Output), 0o666); err != nil {
+
+	outcome, err := r.execute(ctx, nil, stderr)
+	if err != nil {
 		return 0, err
 	}
 	exit, verdict := r.verdict(outcome)
 	_, err = fmt.Fprintln(stdout, terminal.Printable(r.describe(outcome)+"\n"+verdict))
 	return exit, err
+}
+
+// execute runs the front end once. Its results replace those of an earlier call. debug may be nil.
+func (r *replay) execute(ctx context.Context, debug *debugger.Request, stderr io.Writer) (_ *saved.Outcome, err error) {
+	if err := os.RemoveAll(r.out); err != nil {
+		return nil, err
+	}
+	r.out, err = os.MkdirTemp("", "raftcheck-replay-")
+	if err != nil {
+		return nil, err
+	}
+	r.request.OutcomePath = filepath.Join(r.out, "outcome.json")
+	command, err := r.command(ctx, debug)
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(r.binaryPath())
+	var output process.Tail
+	command.Stdout, command.Stderr = &output, &output
+
+	stopProgress := func() {}
+	if !debug.HasSession() { // Otherwise the terminal belongs to the debugger.
+		stopProgress = terminal.ShowProgress(stderr, r.progress)
+	}
+	ended := command.Run() // The outcome decides, because the front end does not know what confirms a fix.
+	stopProgress()
+
+	outcome, err := r.request.Outcome()
+	if err != nil {
+		reason := cmp.Or(context.Cause(ctx), ended, fmt.Errorf("%s was skipped or does not exist", r.failure.Task()))
+		return nil, fmt.Errorf("the failure did not run (%w):\n%s", reason, output.String())
+	}
+	if err := os.WriteFile(r.outputPath(), []byte(outcome.Output), 0o666); err != nil {
+		return nil, err
+	}
+	return outcome, nil
 }
 
 // progress says what the front end is doing.
@@ -129,3 +154,6 @@ func (r *replay) progress() string {
 
 // outputPath returns the file for what the replay's process has printed.
 func (r *replay) outputPath() string { return filepath.Join(r.out, "output.log") }
+
+// binaryPath returns where go test puts a binary with debug information.
+func (r *replay) binaryPath() string { return filepath.Join(r.out, "debug.test") }

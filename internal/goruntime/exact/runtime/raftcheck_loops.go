@@ -152,6 +152,11 @@ func addLoop(loop goroutineLoop) {
 //go:linkname bubblePause
 var bubblePause bool
 
+// bubbleDebugged says that a debugger may stop the process during a time slice. It is linked to hooks.Debugged.
+//
+//go:linkname bubbleDebugged
+var bubbleDebugged bool
+
 // mustPreempt reports whether the goroutine on a P has used up its time slice. sysmon calls it at least every 10 ms. If
 // the goroutine is in a busy loop, mustPreempt instead sends the signal that leads to pauseLoop.
 //
@@ -164,6 +169,9 @@ func mustPreempt(pp *p, tick *sysmontick, now int64, retaken *int) bool {
 	gp := mp.curg // may change at any time
 	if gp == nil || gp.bubble == nil {
 		return tick.schedwhen+runBeforeOthers <= now
+	}
+	if bubbleDebugged {
+		return false
 	}
 	pause := bubblePause
 	for i := range bubbleLoops {
