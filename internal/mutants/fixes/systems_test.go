@@ -75,8 +75,8 @@ var systems = []system{
 		},
 		bugs: []bug{
 			{"SomeSyncsSkipped", "PowerLosses|NoFaults", before("os.fdatasync(log)", "os.urandom(1)[0] < 128 or ")},
-			{"SomeUpdatesSkipped", "NoFaults|Pauses",
-				edit{"    values[key] = value\n                os", "    if os.urandom(1)[0]: values[key] = value\n" +
+			{"SomeUpdatesSkipped", "NoFaults",
+				edit{"    values[key] = value\n                os", "    if os.urandom(1)[0] % 2: values[key] = value\n" +
 					"                os"}},
 		},
 	},
