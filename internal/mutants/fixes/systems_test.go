@@ -76,8 +76,8 @@ var systems = []system{
 		bugs: []bug{
 			{"SomeSyncsSkipped", "PowerLosses|NoFaults", before("os.fdatasync(log)", "os.urandom(1)[0] < 128 or ")},
 			{"SomeUpdatesSkipped", "NoFaults",
-				edit{"    values[key] = value\n                os", "    if os.urandom(1)[0] % 2: values[key] = value\n" +
-					"                os"}},
+				edit{"    values[key] = value\n                os",
+					"    if os.urandom(1)[0] % 2: values[key] = value\n                os"}},
 		},
 	},
 }
