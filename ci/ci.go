@@ -30,8 +30,9 @@ type options struct {
 
 	packages []string
 	race     bool
+	cover    bool
 	dir      string // for results and reports
-	keepsDir bool   // the user has named dir
+	keepsDir bool   // the user has named dir, or needs the coverage profile in it
 	verbose  bool
 }
 
@@ -42,6 +43,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("ci", flag.ContinueOnError)
 	o.Define(flags)
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
+	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your packages and servers to the results")
 	flags.StringVar(&o.dir, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	flags.BoolVar(&o.verbose, "v", false, "print a line for each scenario")
 	o.packages, err = cli.Parse(flags, args, usage, stdout)
@@ -80,7 +82,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 	if err != nil {
 		return 0, err
 	}
-	o.keepsDir = o.dir != ""
+	o.keepsDir = o.dir != "" || o.cover
 	dir, err := results.OpenDir(o.dir)
 	if err != nil {
 		return cli.NotChecked, fmt.Errorf("-o: %w", err)
@@ -161,6 +163,10 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	var lines []results.Line
 	if len(r.Problems) == 0 { // otherwise these explain why nothing ran
 		lines = o.unchecked(r, tested, batch.Count)
+	}
+	if o.cover {
+		passed := len(lines) == 0 && len(r.Problems) == 0 && r.Verdict() != results.Failed
+		lines = append(lines, o.reportCoverage(temp, passed)...)
 	}
 	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
 }

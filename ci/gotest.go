@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/coverage"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/gotest"
@@ -46,6 +47,13 @@ func (o *options) goTest(
 		args = append(args, "-run="+o.goTests)
 	}
 	args = append(args, o.packages...)
+	if o.cover {
+		cover, err := o.prepareCoverage(ctx, temp)
+		if err != nil {
+			return err
+		}
+		args = append(args, cover...)
+	}
 	args = append(args, "-raft.isolate", fmt.Sprint("-raft.procs=", procs), "-raft.artifacts="+dir)
 	args = append(args, fmt.Sprint("-raft.seed=", first), fmt.Sprint("-raft.seeds=", seeds))
 	if o.scenarios != nil {
@@ -64,6 +72,9 @@ func (o *options) goTest(
 	environ := append(os.Environ(), terminal.RelayVar+"="+os.DevNull) // the results show the progress
 	if each > 0 {
 		environ = append(environ, gotest.GateVar+"=1")
+	}
+	if o.cover {
+		environ = append(environ, coverage.DirVar+"="+countersDir(temp))
 	}
 	command := temp.Command(ctx, append(environ, toolchain.Env...), toolchain.Go, args...)
 	var messages process.Tail

@@ -40,6 +40,8 @@ type Workers struct {
 	// TempDir, if not "", is the parent of a temporary working directory for each worker process, so that files written
 	// by the implementation cannot affect other workers.
 	TempDir string
+	// CoverDir, if not "", gets the coverage counters of each process, which must be a test binary built with -cover.
+	CoverDir string
 	// Output, if not nil, gets what the processes print while they run a seed for the first time.
 	Output io.Writer
 	// Observe, if not nil, gets the progress of the runs in these processes. It may be called on any goroutine.

@@ -9,10 +9,12 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/coverage"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
@@ -54,6 +56,17 @@ func (s *task) runWorker(ctx context.Context, p workerSpec, got func(worker.Answ
 		defer os.RemoveAll(command.Dir)
 	}
 
+	// A test binary reads all counters in its directory when it exits, so sharing one would take quadratic time.
+	counters := ""
+	if s.workers.CoverDir != "" {
+		counters, err = os.MkdirTemp(s.workers.CoverDir, "worker-")
+		if err != nil {
+			return exit{}, err
+		}
+		defer os.RemoveAll(counters)
+		command.Args = slices.Insert(command.Args, 1, "-"+coverage.TestFlag+"="+counters)
+	}
+
 	answers, err := startWithJob(command, p.job)
 	if err != nil {
 		return exit{}, err
@@ -74,6 +87,12 @@ func (s *task) runWorker(ctx context.Context, p workerSpec, got func(worker.Answ
 		return exit{}, err
 	}
 	<-ended
+
+	if counters != "" {
+		if _, err := coverage.Copy(s.workers.CoverDir, counters); err != nil {
+			return exit{}, fmt.Errorf("save the coverage of a worker: %w", err)
+		}
+	}
 
 	e := exit{err: waitErr, output: output.String()}
 	if cause := context.Cause(ctx); cause != nil && e.err != nil {

@@ -4,7 +4,7 @@
 // scenarios to package driver, and reports the results to package testing (session.go). If the driver needs another
 // process, that is the same binary with -test.run for the same subtest. There the subtest calls package worker.
 //
-// With few seeds, with -raft.procs=1, and when go test writes a profile or measures coverage, all seeds run in the
+// With few seeds, with -raft.procs=1, and when go test writes a performance profile, all seeds run in the
 // process of the test. Then a panic in a goroutine of the implementation ends the test binary. With -raft.isolate each
 // scenario runs in its own process, which costs a few milliseconds.
 //

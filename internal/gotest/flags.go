@@ -113,9 +113,10 @@ func isSet(matches func(name string) bool) (is bool) {
 	return is
 }
 
-// isProfiled reports whether go test profiles this process or measures its coverage, which would miss worker processes.
+// isProfiled reports whether this process is measured in a way that would miss worker processes.
 func isProfiled() bool {
-	return testing.CoverMode() != "" || isSet(func(name string) bool {
-		return strings.HasPrefix(name, "test.") && strings.HasSuffix(name, "profile") || name == "test.trace"
+	return testing.CoverMode() != "" && coverDir() == "" || isSet(func(name string) bool {
+		isProfile := strings.HasPrefix(name, "test.") && strings.HasSuffix(name, "profile")
+		return isProfile && name != "test.coverprofile" || name == "test.trace"
 	})
 }

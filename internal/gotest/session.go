@@ -183,6 +183,7 @@ func (s *driverSession) runTask(t *testing.T, task driver.Task) {
 	task.Test = nameOf(t)
 	task.Reporter = r
 	task.Workers.Command = workerCommand
+	task.Workers.CoverDir = coverDir()
 	task.Workers.Observe = s.progress.Observe
 	if !flags.isolate {
 		here := worker.New(t, s.test.System, task.Suite, task.Scenario)

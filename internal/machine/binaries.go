@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"sync"
 
+	"github.com/raftcheck/raftcheck/internal/coverage"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
@@ -19,13 +20,16 @@ import (
 
 // Locate returns the binaries that [Build] has produced in this process or its parent. For a program with a Command, it
 // looks up the servers' executables instead.
-func Locate(p programiface.Program, race bool) (Binaries, error) {
-	b, err := cachePaths(p, race)
+func Locate(p programiface.Program, with Instrumentation) (Binaries, error) {
+	b, err := cachePaths(p, with)
 	if b.Race && runtime.GOARCH != "amd64" {
 		return b, errors.New("raftcheck can run Program.Main with -race only on amd64; run this test without -race")
 	}
 
 	b = b.links()
+	if dir := b.CoverageDir(); dir != "" {
+		collectors.LoadOrStore(b.Main, &coverage.Collector{Dir: dir})
+	}
 	if err != nil || p.Command == "" {
 		return b, err
 	}

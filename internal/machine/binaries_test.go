@@ -28,7 +28,7 @@ func TestBinariesStayWhole(t *testing.T) {
 			require.Equal(b, word, b.run())
 		})
 	}
-	cached, err := cachePaths(programiface.Program{Main: dir}, false)
+	cached, err := cachePaths(programiface.Program{Main: dir}, Instrumentation{})
 	require.NoError(t, err)
 	defer os.RemoveAll(filepath.Dir(cached.Main))
 

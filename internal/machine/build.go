@@ -29,11 +29,19 @@ type Binaries struct {
 	// Race means that Main and From are Go packages that were built with the race detector. The detector needs Go's
 	// ordinary runtime, so they run under a supervisor.
 	Race bool
+	// Cover means that Main measures coverage. From never does, because its files have the same names but other lines.
+	Cover bool
+}
+
+// Instrumentation says what to compile into [programiface.Program.Main].
+type Instrumentation struct {
+	Race  bool
+	Cover bool // ignored with Race, because only the simulation's runtime shares its counters
 }
 
 // cachePaths returns where the go command puts the parts of a program. It updates them there, so a second build without
 // changes links nothing.
-func cachePaths(p programiface.Program, race bool) (b Binaries, err error) {
+func cachePaths(p programiface.Program, with Instrumentation) (b Binaries, err error) {
 	here, err := os.Getwd()
 	if err != nil {
 		return b, err
@@ -47,10 +55,14 @@ func cachePaths(p programiface.Program, race bool) (b Binaries, err error) {
 		return filepath.Join(cache, "raftcheck", "programs", fmt.Sprintf("%x", key[:8]), "program")
 	}
 	variant := ""
-	if race {
+	if with.Race {
 		variant = " -race"
 	}
-	b = Binaries{Main: path(p.Main + variant), Client: path(""), Race: race && p.Main != ""}
+	b = Binaries{Main: path(p.Main + variant), Client: path(""), Race: with.Race && p.Main != ""}
+	if with.Cover && !with.Race && p.Main != "" {
+		b.Cover = true
+		b.Main = path(p.Main + variant + " -cover")
+	}
 	if p.UpgradeFrom != "" {
 		b.From = path(p.UpgradeFrom + variant)
 	}
@@ -66,10 +78,9 @@ func tagFlags() []string {
 }
 
 // Build compiles a program and its client for simulated machines, and writes progress messages. The returned binaries
-// last as long as this process, and later builds do not change them. With race, [programiface.Program.Main] gets the
-// race detector.
-func Build(p programiface.Program, race bool, progress io.Writer) (Binaries, error) {
-	b, err := cachePaths(p, race)
+// last as long as this process, and later builds do not change them.
+func Build(p programiface.Program, with Instrumentation, progress io.Writer) (Binaries, error) {
+	b, err := cachePaths(p, with)
 	if err != nil {
 		return b, err
 	}
@@ -95,7 +106,9 @@ func Build(p programiface.Program, race bool, progress io.Writer) (Binaries, err
 		}
 	}
 	if p.Main != "" {
-		err = c.build(p.Main, b.Main, func() error { return servers.server(p.Main, b.Main) })
+		current := servers
+		current.cover = b.Cover
+		err = c.build(p.Main, b.Main, func() error { return current.server(p.Main, b.Main) })
 	}
 	if err == nil && p.Main != "" && p.UpgradeFrom != "" {
 		err = c.build(p.UpgradeFrom, b.From, func() error { return servers.server(p.UpgradeFrom, b.From) })
@@ -107,7 +120,7 @@ func Build(p programiface.Program, race bool, progress io.Writer) (Binaries, err
 	if err != nil {
 		return b, err
 	}
-	return Locate(p, race)
+	return Locate(p, with)
 }
 
 // A compiler runs the go command of a toolchain.
@@ -115,6 +128,7 @@ type compiler struct {
 	*goruntime.Toolchain
 	progress io.Writer
 	race     bool
+	cover    bool
 }
 
 // waitForLock locks a directory, and waits while another process holds the lock.
@@ -171,7 +185,7 @@ func removeUnused(cache string) {
 }
 
 // buildFlags make a binary independent of its source directory. They also override -race and -cover in GOFLAGS, which
-// the simulation does not support.
+// only some binaries may get.
 var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-w"}
 
 // server compiles a main package, which is given as a directory, an import path, or an import path with @version.
@@ -211,6 +225,13 @@ func (c compiler) server(main, output string) error {
 	flags = append(flags, debugger.Requested().BuildFlags()...)
 	if c.race {
 		flags = append(flags, "-race")
+	}
+	if c.cover {
+		cover, err := c.coverFlags(dir, target, flags)
+		if err != nil {
+			return err
+		}
+		flags = append(flags, cover...)
 	}
 	_, err = c.run(dir, slices.Concat([]string{"build", "-o", output}, flags, []string{target})...)
 	return err

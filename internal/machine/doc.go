@@ -13,6 +13,7 @@
 // left on the simulated disk.
 //
 //	build.go        compiles servers and clients, and keeps the results
+//	coverage.go     collects the coverage counters of servers
 //	binaries.go     protects built binaries from damage and from concurrent builds
 //	cluster.go      the machines of a run
 //	machine.go      one machine, and how it starts a process

@@ -25,7 +25,7 @@ import (
 
 // compile builds a main package like a server.
 func compile(main string) (path string, err error) {
-	b, err := cachePaths(programiface.Program{Main: main}, false)
+	b, err := cachePaths(programiface.Program{Main: main}, Instrumentation{})
 	if err != nil {
 		return "", err
 	}

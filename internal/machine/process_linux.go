@@ -40,6 +40,8 @@ type osProcess struct {
 	outbox  protocol.Box
 	records []protocol.Record // an empty buffer that each step reuses
 
+	counters *sharedCounters // nil unless the binary measures coverage
+
 	cpuTime    time.Duration // of the process and its descendants; complete after close
 	waited     time.Duration // the real time that the steps have taken
 	measured   time.Duration // the value of waited at the last memory check
@@ -216,4 +218,7 @@ func (p *osProcess) close() {
 	p.stderr.Close()
 	p.crash.Close()
 	unix.Munmap(p.shared)
+	if p.counters != nil {
+		p.counters.collect()
+	}
 }

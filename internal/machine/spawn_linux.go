@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raftcheck/raftcheck/internal/coverage"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
 	"github.com/raftcheck/raftcheck/internal/machine/supervisor"
 	"github.com/raftcheck/raftcheck/internal/process"
@@ -67,6 +68,10 @@ func startProcess(command Command, env []string, root string) (_ *osProcess, err
 	process.OnPermanentThread(func() {
 		p.pid, err = syscall.ForkExec(command.Path, command.Args, attributes)
 	})
+	if collector, ok := collectors.Load(command.Path); ok {
+		p.counters = &sharedCounters{os.NewFile(uintptr(child.shared), "shared"), collector.(*coverage.Collector)}
+		child.shared = noFD
+	}
 	return p, err
 }
 

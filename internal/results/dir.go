@@ -17,8 +17,9 @@ import (
 
 // The files beside [FileName] that summarize the results of a command.
 const (
-	HTMLName  = "report.html"
-	TableName = "scenarios.txt"
+	HTMLName    = "report.html"
+	TableName   = "scenarios.txt"
+	ProfileName = "raftcheck.cover" // only with -cover
 )
 
 // A Dir is a directory for the results of one command. No other command uses it until it is closed.
@@ -89,7 +90,7 @@ func (d *Dir) clear() error {
 		}
 	}
 
-	for _, name := range []string{HTMLName, TableName, FileName} {
+	for _, name := range []string{HTMLName, TableName, ProfileName, FileName} {
 		path := filepath.Join(d.Path, name)
 		info, err := os.Lstat(path)
 		if errors.Is(err, fs.ErrNotExist) {

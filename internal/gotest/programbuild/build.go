@@ -63,9 +63,13 @@ func Build(t *testing.T, p programiface.Program, race bool) programs.Setup {
 		t.Fatal(err)
 	}
 
-	binaries, err := compile(p, race)
+	with := machine.Instrumentation{Race: race, Cover: testing.CoverMode() != ""}
+	binaries, err := compile(p, with)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if with.Cover && worker.Assigned() == nil {
+		t.Cleanup(func() { gotest.ReportServerCoverage(t, p.Name, binaries.CoverageDir()) })
 	}
 	return programs.Setup{
 		Program:    p,
@@ -76,15 +80,15 @@ func Build(t *testing.T, p programiface.Program, race bool) programs.Setup {
 }
 
 // compile builds the binaries of a program. A worker process only locates those that its driver has built.
-func compile(p programiface.Program, race bool) (machine.Binaries, error) {
-	binaries, err := machine.Locate(p, race)
+func compile(p programiface.Program, with machine.Instrumentation) (machine.Binaries, error) {
+	binaries, err := machine.Locate(p, with)
 	if err != nil || worker.Assigned() != nil {
 		return binaries, err
 	}
 
 	stop := terminal.ShowProgress(os.Stdout, func() string { return "building " + p.Name })
 	defer stop()
-	return machine.Build(p, race, os.Stdout)
+	return machine.Build(p, with, os.Stdout)
 }
 
 // clientArgs returns the command line with which the client process reaches the same test.

@@ -62,6 +62,7 @@ func assemble(c *checkout, dir string) error {
 		return err
 	}
 	defer root.Close()
+	c.originals = map[string]string{}
 	m := &module{
 		root: root, c: c,
 		used: map[string]map[string]bool{}, members: map[string]bool{}, parsed: map[string]parsedPackage{},
@@ -74,6 +75,7 @@ func assemble(c *checkout, dir string) error {
 		m.writeServices,
 	}
 	if c.tinyKV {
+		m.recordOriginals(c.raft, c.sources)
 		steps = []func() error{func() error { return m.copyFiles(c.raft, c.sources) }, m.writeTinyKVTest}
 	}
 	for before := -1; before < m.names(); {
@@ -136,7 +138,15 @@ func (m *module) writePackage(pkg string) error {
 	case p.err != nil:
 		return fmt.Errorf("cannot read package %s of the checkout: %w", pkg, p.err)
 	}
+	m.recordOriginals(pkg, p.students)
 	return m.copyFiles(pkg, separate(p.students, p.labs, needs{m.used[pkg], m.members, provided}))
+}
+
+// recordOriginals adds the student's files of a package to [checkout.originals].
+func (m *module) recordOriginals(pkg string, sources []source) {
+	for _, s := range sources {
+		m.c.originals[path.Join(modulePath, pkg, filepath.Base(s.path))] = s.path
+	}
 }
 
 // copyFiles copies files of the student, and the packages of the checkout that they import.

@@ -22,10 +22,11 @@ import (
 
 // A builder compiles the generated module.
 type builder struct {
-	temp process.Temp
-	dir  string // the module's directory; the go command rejects a module directly in TMPDIR
-	race bool
-	cgo  bool // a package that the checkout imports has C code
+	temp  process.Temp
+	dir   string // the module's directory; the go command rejects a module directly in TMPDIR
+	race  bool
+	cover bool
+	cgo   bool // a package that the checkout imports has C code
 
 	toolchain *goruntime.Toolchain
 	overlay   string // for the toolchain
@@ -112,6 +113,9 @@ func (b *builder) build(ctx context.Context) (output []byte, err error) {
 	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", b.binary()}
 	args = append(args, debugger.Requested().BuildFlags()...)
 	args = append(args, "./"+testPackage)
+	if b.cover {
+		args = append([]string{"-coverpkg=" + modulePath + "/..."}, args...)
+	}
 	if b.race {
 		args = append([]string{"-race"}, args...)
 	}

@@ -37,6 +37,10 @@ type checkout struct {
 	volatile      bool // its Make takes no Persister
 	electionsOnly bool // the user says that its Raft has no log yet
 	reports       bool // the copy of its Raft reports its assignments
+
+	// originals maps the student's files in the generated module, named as in a coverage profile, to their paths in
+	// the checkout. It is set by [assemble].
+	originals map[string]string
 }
 
 // detect finds the lab's Raft in or below a directory. If it is graded, only files in that directory

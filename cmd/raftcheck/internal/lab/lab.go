@@ -29,6 +29,7 @@ import (
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/coverage"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/process"
@@ -62,6 +63,7 @@ type options struct {
 	isPartFound bool
 	all         bool
 	race        bool
+	cover       bool
 	grade       bool
 	// container says that something else than raftcheck protects the machine.
 	container bool
@@ -85,6 +87,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")
 	flags.BoolVar(&o.all, "all", false, "run all scenarios; otherwise a failing test stops after about 30 seconds")
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
+	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your files to the results")
 	flags.BoolVar(&o.grade, "grade", false, "write a score to results.json, and run the code in a sandbox")
 	flags.BoolVar(&o.container, "container", false, "this is a container, so -grade needs no sandbox")
 	dirs, err := cli.Parse(flags, args, usage, stdout)
@@ -103,6 +106,8 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 		return o, errors.New("-grade cannot use -for or -shard: a grade must not depend on the machine. Use -seeds")
 	case o.grade && o.IsSet("seeds") && o.Seeds == 0:
 		return o, errors.New("-grade gives all scenarios the same number of seeds, so -seeds must be at least 1")
+	case o.grade && o.cover:
+		return o, errors.New("-grade cannot measure coverage. Run -cover separately, with code that you trust")
 	case o.grade && o.race:
 		return o, errors.New("-grade cannot use the race detector. Run -race separately, with code that you trust")
 	case o.grade && machine.ErrUnsupported != nil:
@@ -238,7 +243,9 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	if err != nil {
 		return target, err
 	}
-	c.reports = !o.race && !o.grade // the lock of the observer would hide races
+	b.cover = o.cover
+	// The lock of the observer would hide races, and a profile would count the inserted statements.
+	c.reports = !o.race && !o.grade && !o.cover
 	c.services = slices.DeleteFunc(c.services, func(s *service) bool { return !o.Has(s.suite) })
 	if err := assemble(c, b.dir); err != nil {
 		return target, err
@@ -297,6 +304,10 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 			}
 			return notes
 		},
+	}
+	if o.cover {
+		target.Coverage = &coverage.Report{Dir: filepath.Join(temp.Dir, "counters"), Files: c.originals}
+		return target, os.Mkdir(target.Coverage.Dir, 0o777)
 	}
 	return target, nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/catalog"
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/coverage"
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/report"
@@ -41,6 +42,8 @@ type Target struct {
 	Environ, Env []string
 	// OwnDir starts each process in an empty directory.
 	OwnDir bool
+	// Coverage, if not nil, has the directory for the counters of the processes, and the files to report.
+	Coverage *coverage.Report
 	// Verbose runs the seeds one after the other, and prints what the processes print.
 	Verbose bool
 
@@ -243,6 +246,9 @@ func (e *execution) workers() (w driver.Workers) {
 		command.Env = slices.Concat(command.Env, []string{processors}, e.target.Env)
 		return command, nil
 	}
+	if e.target.Coverage != nil {
+		w.CoverDir = e.target.Coverage.Dir
+	}
 	if e.target.OwnDir {
 		w.TempDir = e.temp.Dir
 	}
@@ -299,13 +305,24 @@ func (e *execution) finish(ctx context.Context, total int) (*results.Results, er
 	for _, skipped := range e.target.Skipped {
 		lines = append(lines, results.Line{Skipped: &skipped})
 	}
-	for _, note := range e.target.Notes(r) {
+	for _, note := range slices.Concat(e.target.Notes(r), e.reportCoverage(ctx, r)) {
 		lines = append(lines, results.Line{Note: note})
 	}
 	if err := results.Append(e.flags.Out, lines...); err != nil {
 		return nil, err
 	}
 	return results.Read(e.flags.Out)
+}
+
+// reportCoverage writes the coverage profile if the target has one, and returns the notes about it.
+func (e *execution) reportCoverage(ctx context.Context, r *results.Results) []string {
+	if e.target.Coverage == nil {
+		return nil
+	}
+	cover := *e.target.Coverage
+	cover.Profile = filepath.Join(e.flags.Out, results.ProfileName)
+	cover.Passed = ctx.Err() == nil && len(r.Problems) == 0 && r.Verdict() != results.Failed
+	return cover.Write()
 }
 
 func count(n int, what string) string {
