@@ -16,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/gotest/programbuild"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -33,7 +34,7 @@ func Run(t *testing.T, p programiface.Program) {
 	}
 
 	test := gotest.Test{
-		System: build(t, p),
+		System: build(t, p, testing.CoverMode() != ""),
 		Adjust: func(plan *driver.Plan) {
 			plan.DeterminismAdvice = "" // A program has its own deterministic runtime, and needs no raftcheck exact.
 			plan.LiveLogs = true
@@ -61,11 +62,15 @@ func ExpectFailure(t *testing.T, p programiface.Program, scenarioName, property 
 		Seeds:    seeds,
 	}
 	p.Known = nil // Known issues would decide which of several violations a run reports.
-	expected.Find(t, func() scenario.System { return build(t, p) })
+
+	// The program is often an old version, whose lines must not be mixed into the coverage of the current one.
+	const cover = false
+	expected.Find(t, func() scenario.System { return build(t, p, cover) })
 }
 
 // build compiles the program, with the race detector if the test has it.
-func build(t *testing.T, p programiface.Program) scenario.System {
+func build(t *testing.T, p programiface.Program, cover bool) scenario.System {
 	t.Helper()
-	return programs.System(programbuild.Build(t, p, project.HasRaceDetector()))
+	with := machine.Instrumentation{Race: project.HasRaceDetector(), Cover: cover}
+	return programs.System(programbuild.Build(t, p, with))
 }

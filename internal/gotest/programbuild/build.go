@@ -41,12 +41,12 @@ func nextCall(t *testing.T) string {
 	return fmt.Sprint(t.Name(), " ", calls.byTest[t])
 }
 
-// Build returns a program with its binaries, which have the race detector if race is set. It fails t if they do not
+// Build returns a program with its binaries, whose servers are instrumented as requested. It fails t if they do not
 // compile, and skips t on an unsupported platform.
 //
 // In the client process, Build never returns for the program that the process serves. For any other program it
 // returns a setup without binaries.
-func Build(t *testing.T, p programiface.Program, race bool) programs.Setup {
+func Build(t *testing.T, p programiface.Program, with machine.Instrumentation) programs.Setup {
 	t.Helper()
 	call := nextCall(t)
 	if gotest.IsClientProcess() {
@@ -63,7 +63,6 @@ func Build(t *testing.T, p programiface.Program, race bool) programs.Setup {
 		t.Fatal(err)
 	}
 
-	with := machine.Instrumentation{Race: race, Cover: testing.CoverMode() != ""}
 	binaries, err := compile(p, with)
 	if err != nil {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/gotest"
+	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -31,7 +32,9 @@ import (
 )
 
 // prepare builds a program for the simulated runtime, even if these tests have the race detector.
-func prepare(t *testing.T, p programiface.Program) programs.Setup { return Build(t, p, false) }
+func prepare(t *testing.T, p programiface.Program) programs.Setup {
+	return Build(t, p, machine.Instrumentation{})
+}
 
 func send(ctx context.Context, method, address, value string) (string, error) {
 	request, _ := http.NewRequestWithContext(ctx, method, "http://"+address, strings.NewReader(value))
