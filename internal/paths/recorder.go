@@ -19,6 +19,7 @@ type Recorder struct {
 	unsent    map[*trace.Message]any // the values of messages between Read and their first event
 	attempts  map[int][]*attempt     // by client, in the order of sending
 	byRequest map[*trace.Message]*attempt
+	responses map[*trace.Message]response
 	entries   []*entry // in the order in which they were first sent
 	byID      map[entryID]*entry
 	committed map[position]*entry
@@ -29,16 +30,21 @@ type Recorder struct {
 
 // An attempt is one request of a client. Its times are 0 for what has not happened.
 type attempt struct {
-	server    int
-	request   content
-	reply     content
-	replyText string
+	server   int
+	request  content
+	response // the one that the client received, or else the latest
 
 	sent       time.Duration
 	delivered  time.Duration // the first copy
 	deliveries int           // the network may duplicate a request
-	replied    time.Duration
 	received   time.Duration // when the client got the reply
+}
+
+// A response is the reply to one copy of a request.
+type response struct {
+	reply     content
+	replyText string
+	replied   time.Duration
 }
 
 // A position is an index in the log of a group.
@@ -80,6 +86,7 @@ func NewRecorder(groups [][]int) *Recorder {
 		unsent:    map[*trace.Message]any{},
 		attempts:  map[int][]*attempt{},
 		byRequest: map[*trace.Message]*attempt{},
+		responses: map[*trace.Message]response{},
 		byID:      map[entryID]*entry{},
 		committed: map[position]*entry{},
 		snapshots: map[*trace.Message]unique.Handle[string]{},
@@ -129,9 +136,8 @@ func (r *Recorder) recordSent(e trace.Event, value reflect.Value) {
 	case e.To >= servers || r.groupOf[e.From] != r.groupOf[e.To]:
 		c := contentOf(value)
 		if a := r.byRequest[m.Request]; a != nil && a.received == 0 {
-			a.replied = e.At
-			a.reply = c
-			a.replyText = m.Content
+			a.response = response{reply: c, replyText: m.Content, replied: e.At}
+			r.responses[m] = a.response
 		}
 		if len(c.bulk) > 0 {
 			r.exports = append(r.exports, export{content: c, at: e.At, server: e.From})
@@ -183,6 +189,7 @@ func (r *Recorder) recordDelivery(e trace.Event) {
 	}
 	if a := r.byRequest[m.Request]; a != nil && a.received == 0 {
 		a.received = e.At
+		a.response = r.responses[m]
 	}
 	if data, ok := r.snapshots[m]; ok {
 		r.reloads = append(r.reloads, reload{at: e.At, server: e.To, index: m.Raft.Last.Index, snapshot: data.Value()})
