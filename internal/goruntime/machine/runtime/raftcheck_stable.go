@@ -38,9 +38,23 @@ func MachineRand() uint64 {
 	return splitMix(machineSeed, machineDraws)
 }
 
-// mapRand decides the order of maps. It depends only on the time, because the number of maps depends on when the
-// garbage collector empties a sync.Pool.
-func mapRand() uint64 { return splitMix(^machineSeed, uint64(faketime)) }
+// mapDraws counts the calls of mapRand at one time.
+var mapDraws struct {
+	at    int64
+	count uint64
+}
+
+// mapRand decides the order of maps. It mostly depends only on the time, because the number of maps depends on when the
+// garbage collector empties a sync.Pool. But a loop that iterates until it gets another first key has to end.
+func mapRand() uint64 {
+	const equalDraws = 1024
+	if mapDraws.at != faketime {
+		mapDraws.at = faketime
+		mapDraws.count = 0
+	}
+	mapDraws.count++
+	return splitMix(^machineSeed+mapDraws.count/equalDraws, uint64(faketime))
+}
 
 // collectWhileIdle runs the garbage collector if the heap is halfway to its goal, and reports whether it did. No
 // goroutine of the program is runnable then, so the moment does not matter. The collector still starts by itself in a
