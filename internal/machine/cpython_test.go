@@ -116,7 +116,7 @@ func comparePythonOutcomes(t *testing.T, native, supervised []pythonOutcome, pat
 func runPythonOnKernel(t *testing.T, script, module string) []pythonOutcome {
 	cmd := exec.Command("sh", "-c", `ip link set lo up && exec "$@"`, "sh", python, script, module, "0")
 	cmd.Dir = t.TempDir()
-	cmd.Env = nativeEnv([]string{"HOME=" + cmd.Dir, "TMPDIR=" + cmd.Dir})
+	cmd.Env = nativeEnv([]string{"HOME=" + cmd.Dir, "TMPDIR=" + cmd.Dir}, systemPath)
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  unix.CLONE_NEWUSER | unix.CLONE_NEWNET,
 		UidMappings: []syscall.SysProcIDMap{{ContainerID: supervisor.User, HostID: os.Getuid(), Size: 1}},

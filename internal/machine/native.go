@@ -27,9 +27,9 @@ var errForbidden = errors.New("this system does not let raftcheck make user name
 	"With Docker, use: docker run --privileged")
 
 // nativeEnv returns the environment of a native program, in which the first value of each variable counts.
-func nativeEnv(own []string, args ...string) (env []string) {
+func nativeEnv(own []string, path string) (env []string) {
 	defaults := []string{
-		"PATH=" + searchPath(slices.Concat(args, own)), "HOME=" + supervisor.Root, "TMPDIR=/tmp",
+		"PATH=" + path, "HOME=" + supervisor.Root, "TMPDIR=/tmp",
 		"TZ=UTC", "LANG=C.UTF-8", "USER=raftcheck",
 		"PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1",
 		"OPENSSL_ia32cap=~0x4000000000000000:~0x40000", // without RDRAND and RDSEED
@@ -46,7 +46,7 @@ func nativeEnv(own []string, args ...string) (env []string) {
 func (m *Machine) startSupervisor(command Command, seed uint64, root string) (*osProcess, error) {
 	home, _ := os.Getwd()
 	config, _ := json.Marshal(supervisor.Config{
-		Seed: seed, Path: command.Path, Args: command.Args, Env: nativeEnv(command.Env, command.Args...),
+		Seed: seed, Path: command.Path, Args: command.Args, Env: nativeEnv(command.Env, searchPath(command, root)),
 		Disk: root, Home: home, Dir: cmp.Or(command.Dir, supervisor.Root), HasControl: command.HasControl,
 		DelaysSysmon: m.isClient() || delaysSysmon(m.cluster.config.Seed),
 		NoShortcuts:  m.cluster.config.noShortcuts,

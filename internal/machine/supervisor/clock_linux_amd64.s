@@ -23,7 +23,8 @@
 
 // TICK points CX to the vdsoClock, by rounding the function's own address up to the next page. If no reads are left,
 // it makes the real syscall and returns from the function. Otherwise it leaves the monotonic time in AX, plus a
-// nanosecond for each read so far. So two results are never equal, although the machine's time does not advance.
+// nanosecond for each read so far. So clock_gettime never returns the same time twice, although the machine's time
+// does not advance.
 #define TICK(self, call) \
 	LEAQ self(SB), CX   \
 	ORQ  $4095, CX      \

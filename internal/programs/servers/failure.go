@@ -48,6 +48,11 @@ func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit)
 			lastLine := strings.TrimSpace(lines[len(lines)-1])
 			_, f.Quote, _ = strings.Cut(lastLine, "  ") // Drop the time.
 		}
+		const commandNotFound = 127
+		if exit.Status == commandNotFound {
+			f.Causes = append(f.Causes, "a shell exits with 127 if it cannot find a program. "+
+				"A server does not inherit your whole PATH, so give a full path, or set PATH in its environment")
+		}
 	}
 
 	f.Detail = exit.Crash
