@@ -63,7 +63,13 @@ func (m *model) addLoss(invalid *InvalidMessage, number int, had claim, last *En
 	}
 
 	if last == nil || last.Index == r.shorterAck.entry.Index {
-		invalid.addCause(m.describeTruncation(number))
+		truncation := m.describeTruncation(number)
+		endsWithRequest := last != nil && r.haltedAt <= had.event.At
+		if truncation != "" && endsWithRequest {
+			truncation += ", and now its log ends there. Requests can arrive late, so a follower may delete entries " +
+				"only if they conflict with the request (Figure 2, AppendEntries, step 3; Figure 13, step 6)"
+		}
+		invalid.addCause(truncation)
 	}
 	if r.staleAck.event != nil && r.staleAck.event.At > had.event.At {
 		invalid.addCause(fmt.Sprintf("in between, at %.6fs, replica %d accepted a request of term %d, although it was "+
@@ -151,7 +157,8 @@ func (m *model) describeLateVotes(replica, term int) string {
 		return fmt.Sprintf("replica %d also received a vote for term %d after it had started the election of term %d",
 			replica, e.lateVote, term)
 	case isEarlierElection && m.missingVotes(replica, e.term) == "":
-		return fmt.Sprintf("replica %d won term %d, and requested no votes in term %d", replica, e.term, term)
+		return fmt.Sprintf("replica %d won term %d, and requested no votes in term %d. A leader must step down when "+
+			"its term changes, and check its role under the same lock as it builds a request", replica, e.term, term)
 	case isEarlierElection:
 		return fmt.Sprintf("replica %d requested votes in term %d, but not in term %d", replica, e.term, term)
 	}

@@ -109,10 +109,25 @@ func (s deliveryLog) describeOldSnapshot(index int) (cause string, arrivedOld bo
 
 // describeGap names the snapshot with which a replica should have passed an index, or returns "".
 func (r *Result) describeGap(applied Fact, skipped int) string {
-	for _, e := range r.deliveriesUntil(applied).arrivals {
+	log := r.deliveriesUntil(applied)
+	for _, e := range log.arrivals {
 		if last := e.Message.Raft.Last.Index; skipped <= last && last < applied.Index {
 			return fmt.Sprintf("replica %d received a snapshot up to index %d at %.6fs, and had not delivered it",
 				applied.Replica, last, e.At.Seconds())
+		}
+	}
+
+	// A Raft that hides its no-op entries has higher indexes in its messages, so only the times can be compared.
+	var lastBeforeGap time.Duration
+	for _, e := range log.delivered {
+		if e.Index < skipped {
+			lastBeforeGap = e.At
+		}
+	}
+	for _, e := range slices.Backward(log.arrivals) {
+		if e.At > lastBeforeGap && e.Message.Raft.Last.Index >= skipped {
+			return fmt.Sprintf("replica %d received a snapshot at %.6fs, and had not delivered it. A snapshot must "+
+				"reach the service before the entries that follow it", applied.Replica, e.At.Seconds())
 		}
 	}
 	return ""

@@ -402,7 +402,8 @@ func TestMessagesOfAService(t *testing.T) {
 }
 
 func TestFacts(t *testing.T) {
-	const late = "replica 0 won term 1, and requested no votes in term 2"
+	const late = "replica 0 won term 1, and requested no votes in term 2. A leader must step down when its " +
+		"term changes, and check its role under the same lock as it builds a request"
 	for _, c := range []struct {
 		name     string
 		scenario func(s *script)

@@ -164,11 +164,22 @@ func (s *search) findDelay() (needed *rules.Delay, needsNone bool) {
 
 	// The suspect may only have shifted the timing for another delay, so its line must cause the failure by itself.
 	for _, d := range suspects(delays, last, moment) {
+		if s.isOnBystander(d) {
+			continue
+		}
 		if s.failsRightAfter(d.Lock) || s.failsOften(d.Lock) {
 			return &d, false
 		}
 	}
 	return nil, false
+}
+
+// isOnBystander reports whether a delay is on another replica than the one that sent an invalid message. All earlier
+// messages were valid, so that delay did nothing that the network could not have done.
+func (s *search) isOnBystander(d rules.Delay) bool {
+	involved := s.failed.Result.InvolvedReplicas()
+	isKnown := rules.IsRule(s.failed.Run.Failure.Property) && d.Replica >= 0 && len(involved) > 0
+	return isKnown && !slices.Contains(involved, d.Replica)
 }
 
 // suspects returns the last needed delay, and the latest ones at other lines that began before it and ended in time.
