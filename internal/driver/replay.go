@@ -142,13 +142,16 @@ const invisibleDifference = "the traces differ only in details that " + runfile.
 func compareTraces(labelA string, fileA []byte, labelB string, fileB []byte) string {
 	a, b := eventLines(fileA), eventLines(fileB)
 	for i := range min(len(a), len(b)) {
-		if a[i] != b[i] {
+		if sourceLine.ReplaceAllString(a[i], "") != sourceLine.ReplaceAllString(b[i], "") {
 			return fmt.Sprintf("first difference at event %d\n    %-12s %s\n    %-12s %s",
 				i+1, labelA, a[i], labelB, b[i])
 		}
 	}
 	return ""
 }
+
+// sourceLine matches the line number of a stall, which any edit may shift.
+var sourceLine = regexp.MustCompile(`\.go:\d+$`)
 
 // eventLine matches the first line of an event in trace.txt, and captures its kind.
 var eventLine = regexp.MustCompile(`(?m)^ *\d+\.\d+s  (\S+).*`)

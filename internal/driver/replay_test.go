@@ -41,3 +41,14 @@ func TestComparisonIgnoresPrintedLines(t *testing.T) {
 	require.Empty(t, compareTraces("a", []byte(halted), "b", []byte(printed+halted)))
 	require.NotEmpty(t, compareTraces("a", []byte(halted), "b", []byte(printed)))
 }
+
+func TestShiftedLinesLeaveATraceTheSame(t *testing.T) {
+	before := trace.Event{Kind: trace.Stalled, Text: "waited 1ms at raft.go:99"}
+	after := trace.Event{Kind: trace.Stalled, Text: "waited 1ms at raft.go:100"}
+	require.Empty(t, compareTraces("a", []byte(before.String()), "b", []byte(after.String())))
+
+	var a, b trace.Log
+	a.Add(before)
+	b.Add(after)
+	require.Equal(t, a.Hash(), b.Hash())
+}

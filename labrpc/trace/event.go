@@ -236,6 +236,9 @@ func (e Event) addTo(h digest.Hash) digest.Hash {
 	if e.Message != nil {
 		return h.Number(e.Message.ID)
 	}
+	if e.Kind == Stalled { // Its text has a line number, which any edit may shift.
+		return h
+	}
 	h = h.Number(uint64(e.Index)).Number(uint64(e.Term)).Number(uint64(e.Since)).Bool(e.Leader)
 	h = h.Bool(e.Skip != "").Text(e.Text)
 	if e.Members != nil {
