@@ -35,7 +35,7 @@ func (s *Selection) Define(flags *flag.FlagSet) {
 		"run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
 	flags.Uint64Var(&s.Seed, "seed", 1, "run only seed `N`, or start there if -seeds or -for is set")
 	flags.Uint64Var(&s.Seeds, "seeds", 0, "run each scenario with `N` seeds; 0 means the scenario's default number")
-	flags.DurationVar(&s.For, "for", 0, "after the default seeds have passed, run more until this `TIME` is over")
+	flags.DurationVar(&s.For, "for", 0, ForUsage)
 	flags.Var(&s.Shard, "shard", "run `PART` 1/4 of the seeds, the first of four machines")
 }
 
@@ -105,3 +105,6 @@ func (s *Selection) RunMore(dir string, spent time.Duration, w io.Writer, run fu
 	terminal.Println(w, fmt.Sprintf("Passed so far. More seeds run for %v (-for).", left.Round(time.Second)))
 	return run(each)
 }
+
+// ForUsage describes the flag -for of all subcommands.
+const ForUsage = "the `TIME` for further runs: more seeds after the default ones have passed, or variations of a replay"

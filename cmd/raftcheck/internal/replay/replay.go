@@ -51,9 +51,10 @@ func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit in
 func parse(args []string, stdout io.Writer) (*replay, error) {
 	r := new(replay)
 	flags := flag.NewFlagSet("replay", flag.ContinueOnError)
-	change := flags.String("change", "", "`CHANGES` to the run, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
-	flags.DurationVar(&r.request.For, "for", 0, fmt.Sprintf("run variations for at most this `TIME`: "+
-		"to confirm a fix (default %v), or to measure how often the unfixed code fails", driver.DefaultConfirmTime))
+	change := flags.String("change", "",
+		"`CHANGES` to the run of one seed, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
+	flags.DurationVar(&r.request.For, "for", 0,
+		fmt.Sprintf("%s (default %v to confirm a fix)", cli.ForUsage, driver.DefaultConfirmTime))
 	r.debugFlags.define(flags)
 	if i := slices.Index(args, "--"); i >= 0 {
 		args, r.args = args[:i], args[i+1:]
