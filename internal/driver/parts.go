@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"maps"
 	"math"
 	"runtime"
 	"time"
@@ -174,18 +175,22 @@ func (s *task) answerForExit(ctx context.Context, seed uint64, exit exit, wall t
 		if exits := s.exits.Add(1); exits == 1 {
 			s.traceExit(ctx, seed, e.Result)
 			e.Run.Replicas = e.Result.Replicas
+			e.Run.Choices = e.Result.Choices
 		}
 	}
 	return e.Answer()
 }
 
 // traceExit reruns a run that ended its process, and adds its events to the result if the process ends again.
+// It also recovers the run's choices.
 func (s *task) traceExit(ctx context.Context, seed uint64, result *rules.Result) {
 	w := workerSpec{ids: []string{s.id}, job: s.job(seed, 1), oneProcessor: true}
 	w.job.StreamEvents = true
 	log := new(trace.Log)
+	choices := map[string]string{}
 	var last trace.Event
 	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
+		maps.Copy(choices, a.Choices)
 		if a.Event != nil {
 			last = *a.Event
 			log.Add(last)
@@ -196,5 +201,8 @@ func (s *task) traceExit(ctx context.Context, seed uint64, result *rules.Result)
 	if err == nil && exit.err != nil && log.Len() > 0 {
 		result.Trace = log
 		result.Failure.At = last.At
+	}
+	if len(choices) > 0 {
+		result.Choices = choices
 	}
 }

@@ -30,6 +30,8 @@ type Plan struct {
 	// Origin is saved with each failure, and so are the hashes of InputFiles, so that a replay notices a change.
 	Origin     saved.Origin
 	InputFiles []string
+	// Description is nil or a struct with what a program or a service declares beyond [raftiface.Implementation].
+	Description any
 
 	// Processes is the number of workers that share the seeds of a scenario. 0 means the result of the function
 	// [Processes].

@@ -3,6 +3,9 @@ package driver
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"path"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/saved"
@@ -19,15 +22,14 @@ func (s *task) asRegression(r *saved.Regression) {
 // runRegression runs the saved run and then its variations, and returns the one that stands for all of them: the first
 // failure, or else the saved run. If only a variation reaches the target state, it returns that one.
 // The result is meaningless if ctx has ended.
-func (s *task) runRegression(ctx context.Context, seed uint64) (shown run, err error) {
-	for r, err := range s.inProcesses(ctx, seed, seed+1, 1) {
-		r.Excuse = s.ReasonToIgnore(r.Failure, seed)
-		if err != nil || r.Failed() {
-			return r, err
-		}
-		shown = r
+func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
+	shown, err := s.repeatRegression(ctx, seed)
+	shown.Excuse = s.ReasonToIgnore(shown.Failure, seed)
+	if err != nil || shown.Failed() {
+		return shown, err
 	}
 
+	runs := []results.Run{shown.Run}
 	for r, err := range s.variations(ctx, seed, 1, s.regression.Variations) {
 		if err != nil {
 			return r, err
@@ -38,9 +40,57 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (shown run, err e
 		if r.Failed() {
 			break
 		}
+		runs = append(runs, r.Run)
 	}
 	s.options.Variation = shown.Variation
+	if !shown.Failed() && s.regression.Failure != nil && ctx.Err() == nil {
+		shown.NotReached = cmp.Or(s.auditRegression(runs), shown.NotReached)
+	}
 	return shown, nil
+}
+
+// repeatRegression runs the saved run, after the earlier runs that its failure needed.
+func (s *task) repeatRegression(ctx context.Context, seed uint64) (run, error) {
+	if f := s.regression.Failure; f != nil && (len(f.Tasks) > 1 || f.First < f.Seed) {
+		local := *f
+		local.Tasks = relocateTasks(f.Tasks, s.id)
+		r, _, err := s.runSaved(ctx, &local)
+		if r.Failure == nil {
+			r.Details = nil // A run that passes leaves no files.
+		}
+		return r, err
+	}
+	for r, err := range s.inProcesses(ctx, seed, seed+1, 1) {
+		return r, err
+	}
+	return run{}, context.Cause(ctx)
+}
+
+// relocateTasks returns saved tasks for the test in which the last one has this ID. That test may have been renamed.
+func relocateTasks(tasks []string, id string) (ids []string) {
+	oldParent, newParent := tasks[len(tasks)-1], id
+	for oldParent != newParent && path.Base(oldParent) == path.Base(newParent) {
+		oldParent, newParent = path.Dir(oldParent), path.Dir(newParent)
+	}
+	for _, task := range tasks[:len(tasks)-1] {
+		ids = append(ids, path.Join(newParent, strings.TrimPrefix(task, oldParent+"/")))
+	}
+	return append(ids, id)
+}
+
+// auditRegression reports and returns why the saved run and its variations may miss their bug. It returns "" if they
+// test what once failed.
+func (s *task) auditRegression(runs []results.Run) string {
+	audit := s.newAudit(s.regression.Failure, runs[0])
+	for _, r := range runs[1:] {
+		audit.add(r)
+	}
+	doubts := strings.Join(audit.result(), "; ")
+	if doubts != "" {
+		note := fmt.Sprintf("%s may no longer detect its bug: %s. Save the failure again.", s.regression.Name, doubts)
+		s.reporter.Report(results.Line{Note: note}, "")
+	}
+	return doubts
 }
 
 // A regressionReporter renames the scenario in the results, where it would be mistaken for its regular runs.

@@ -3,8 +3,6 @@ package driver
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"hash/crc32"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -25,15 +23,23 @@ func (s *task) writeDir(dir string, r *run, more ...markdown.Section) error {
 	// Whoever reads a grade does not have this directory, and needs the full command.
 	if r.Failure != nil && !s.plan.ResultsOnly {
 		r.Replay = s.reporter.Command(Replay{Dir: dir})
+		if code := s.plan.Origin.LocalCode; code != "" {
+			_ = saved.Trust(code) // If a replay needs this record, it says what to do without it.
+		}
 	}
 	files := filesOf(r.Answer, more...)
 	if r.Failure == nil {
 		return runfile.WriteDir(dir, files)
 	}
 
+	options := s.options
+	if r.Choices != nil {
+		options.Choices = r.Choices
+	}
 	files[runfile.ReplayName] = saved.Failure{
 		Origin: s.plan.Origin, Tasks: r.ids, Suite: s.Suite, Scenario: s.Scenario.Name, First: r.first, Seed: r.Seed,
-		Options: s.options, Property: r.Failure.Property, Trace: r.Trace, Inputs: s.inputs(r.Run),
+		Options: options, Property: r.Failure.Property, Trace: r.Trace, Inputs: s.inputs(r.Run),
+		Conditions: s.conditions(r.Run),
 	}.Encode()
 	if s.options.Schedule != "" && files[runfile.ScheduleName] == nil {
 		schedule, err := os.ReadFile(s.options.Schedule)
@@ -58,7 +64,7 @@ func (s *task) inputs(r results.Run) map[string]string {
 	}
 	for _, path := range s.plan.InputFiles {
 		if data, err := os.ReadFile(path); err == nil {
-			inputs["the hash of "+filepath.Base(path)] = fmt.Sprintf("%08x", crc32.ChecksumIEEE(data))
+			inputs["the hash of "+filepath.Base(path)] = hashOf(data)
 		}
 	}
 	return inputs
@@ -70,6 +76,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 	if err != nil {
 		return err
 	}
+	s.options.Choices = f.Options.Choices
 	r, output, err := s.runSaved(ctx, f)
 	if err != nil {
 		return err
@@ -87,7 +94,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 	case debugger.Requested() != nil: // Debugging needs only this run.
 	case failsAgain && request.For > 0:
 		err = s.topUp(ctx, request, o)
-	case r.Failure == nil:
+	case saved.Passes(r.Run, f.Property):
 		err = s.confirm(ctx, f, o, request.For)
 	}
 	return cmp.Or(err, request.Answer(o))
@@ -130,15 +137,21 @@ func (s *task) keep(r *run) error {
 }
 
 // topUp improves the saved failure rate while the replay still fails.
-func (s *task) topUp(ctx context.Context, request *saved.Request, o *saved.Outcome) (err error) {
+func (s *task) topUp(ctx context.Context, request *saved.Request, o *saved.Outcome) error {
+	counts := o.Before
 	if o.Divergence != "" { // The saved counts are those of code that behaves differently.
-		o.Before = saved.Counts{}
+		counts = saved.Counts{}
 	}
-	if o.Before.IsWellMeasured() {
+	if counts.IsWellMeasured() {
 		return nil
 	}
-	o.Before, err = s.measure(ctx, o.Run, o.Before, request.For)
-	return cmp.Or(err, saved.SetBefore(request.Dir, o.Before))
+
+	counts, err := s.measure(ctx, o.Run, counts, request.For)
+	if !counts.IsWellMeasured() && counts.Checked() < o.Before.Checked() {
+		return err // The measurement was cut short, so the saved one says more.
+	}
+	o.Before = counts
+	return cmp.Or(err, saved.SetBefore(request.Dir, counts))
 }
 
 // DefaultConfirmTime is how long a replay may run variations to confirm a fix, unless the user chooses a time.
@@ -156,6 +169,9 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 		last = saved.MinVariations
 	}
 
+	audit := s.newAudit(f, o.Run)
+	defer func() { o.Doubts = audit.result() }()
+
 	var failed *run
 	began := time.Now()
 	for r, err := range s.variations(ctx, f.Seed, 1, last) {
@@ -163,12 +179,17 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 			return err
 		}
 		// Only the property is compared, because an edit can change the line number in a signature.
-		countVariation(&o.Now, r.Run, r.Failure != nil && r.Failure.Property == f.Property)
+		isSame := r.Failure != nil && r.Failure.Property == f.Property
+		countVariation(&o.Now, r.Run, isSame, saved.Passes(r.Run, f.Property) && f.IsCheckedBy(r.Run))
 		if r.IsViolation() {
 			failed = &r
 			break
 		}
-		if o.IsFixed() && time.Since(began) >= minConfirmTime || o.Now.Failed > 0 {
+
+		audit.add(r.Run)
+		isConfirmed := o.IsFixed() && time.Since(began) >= minConfirmTime // unless the audit objects
+		isFutile := len(audit.doubts) > 0 && o.Now.Total() >= saved.MinVariations
+		if isConfirmed || isFutile || o.Now.Failed > 0 {
 			break
 		}
 	}

@@ -56,14 +56,15 @@ func (s *task) variations(ctx context.Context, seed uint64, first, last int) ite
 	}
 }
 
-// countVariation adds a variation to counts. isSame means that it shows the failure in question.
-func countVariation(counts *saved.Counts, r results.Run, isSame bool) {
+// countVariation adds a variation to counts. isSame means that it shows the failure in question, and passes
+// that it was checked for that failure until its end.
+func countVariation(counts *saved.Counts, r results.Run, isSame, passes bool) {
 	switch {
 	case isSame:
 		counts.Failed++
 	case r.IsViolation():
 		counts.Other++
-	case r.Failure != nil || r.NotReached != "":
+	case !passes || r.NotReached != "":
 		counts.Unchecked++
 	default:
 		counts.Passed++
@@ -81,7 +82,8 @@ func (s *task) measure(
 		if err != nil {
 			return counts, err
 		}
-		countVariation(&counts, r.Run, r.Signature == failed.Signature && r.Excuse == failed.Excuse)
+		isSame := r.Signature == failed.Signature && r.Excuse == failed.Excuse
+		countVariation(&counts, r.Run, isSame, saved.Passes(r.Run, failed.Failure.Property))
 		if counts.IsWellMeasured() {
 			break
 		}

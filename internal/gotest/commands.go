@@ -90,6 +90,7 @@ func ownFlags() (args []string) {
 func origin() saved.Origin {
 	o := saved.Origin{
 		FrontEnd: saved.GoTest, Package: testedPackage(), Exact: bubble.IsExact(), NeedsArgs: len(ownFlags()) > 0,
+		LocalCode: packageDir,
 	}
 	if project.HasRaceDetector() {
 		o.Flags = append(o.Flags, "-race")

@@ -74,6 +74,7 @@ func (s *driverSession) newDriver(suites []scenario.Suite) (*driver.Driver, erro
 	plan.Dir = sync.OnceValue(s.dirForReports)
 	plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
 	plan.Suites = slices.Concat(suites, s.test.Catalog)
+	plan.Description = s.test.System
 	plan.Declare = driver.DeclareInGo
 	if s.test.Adjust != nil {
 		s.test.Adjust(&plan)
@@ -143,7 +144,7 @@ func (s *driverSession) RunRegressions(t *testing.T, suites []scenario.Suite, pa
 	if flags.Schedule != "" || flags.Change != "" || flags.each > 0 {
 		return
 	}
-	regressions, err := saved.Regressions(packageDir, suites)
+	regressions, err := saved.Regressions(packageDir, suites, parentOf)
 	if err != nil {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
 	}

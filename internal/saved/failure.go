@@ -43,6 +43,8 @@ type Failure struct {
 	Trace    string         `json:"trace"`
 	// Inputs has the version or hash of things that affect the run, by names such as "the Go version".
 	Inputs map[string]string `json:"inputs,omitempty"`
+	// Conditions are those under which the run failed.
+	Conditions Conditions `json:"conditions,omitzero"`
 	// Before counts the variations that ran while the code still had the bug.
 	Before Counts `json:"before"`
 }
@@ -125,7 +127,7 @@ func SetBefore(dir string, before Counts) error {
 func (f *Failure) ChangedInputs(now map[string]string) (changes []string) {
 	for _, name := range slices.Sorted(maps.Keys(f.Inputs)) {
 		if value, ok := now[name]; ok && value != f.Inputs[name] {
-			changes = append(changes, fmt.Sprintf("%s was %s, and is now %s", name, f.Inputs[name], value))
+			changes = append(changes, describeChange(name, f.Inputs[name], value))
 		}
 	}
 	return changes

@@ -34,12 +34,17 @@ type Origin struct {
 	// NeedsArgs means that the user must repeat arguments that are unsafe to take from a file: the command of a node,
 	// or flags that a Go test defines.
 	NeedsArgs bool `json:"needs_args,omitempty"`
+
+	// LocalCode is the absolute path of the package, the lab or the YAML file, for [Trust].
+	LocalCode string `json:"-"`
+	// LocalFlags belong in printed commands, but are unsafe to take from a file: -container turns off the sandbox.
+	LocalFlags []string `json:"-"`
 }
 
 var (
 	safeFlags = map[FrontEnd]*regexp.Regexp{
 		GoTest:  regexp.MustCompile(`^-(race|short|tags=[\pL\pN_.,]+)$`),
-		Lab:     regexp.MustCompile(`^-(race|grade|container|part=\w)$`),
+		Lab:     regexp.MustCompile(`^-(race|grade|part=\w)$`),
 		Node:    regexp.MustCompile(`^-known$`),
 		Program: nil,
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -35,6 +36,8 @@ type Regression struct {
 	Options  worker.Options
 	// Variations is the number of variations to run if the run itself passes.
 	Variations int
+	// Failure is nil for a schedule alone.
+	Failure *Failure
 }
 
 // notInName matches the characters of a file name that patterns or go test would treat specially.
@@ -42,7 +45,8 @@ var notInName = regexp.MustCompile(`[^\pL\pN_.-]`)
 
 // Regressions reads [RegressionsDir] below an absolute path. Each entry is the directory of a failure, or a schedule
 // NAME.json. It leaves out those for other suites, because the tests of several systems may share the directory.
-func Regressions(base string, suites []scenario.Suite) (all []Regression, err error) {
+// parentOf returns the Go test whose subtests are the scenarios of a suite. It is nil for a subcommand.
+func Regressions(base string, suites []scenario.Suite, parentOf func(string) string) (all []Regression, err error) {
 	dir := filepath.Join(base, RegressionsDir)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
@@ -62,7 +66,7 @@ func Regressions(base string, suites []scenario.Suite) (all []Regression, err er
 		case isSchedule:
 			r, err = regressionOfSchedule(path, suites)
 		case !entry.Type().IsRegular(): // a directory, or a link to one
-			r, err = regressionOfFailure(path, suites)
+			r, err = regressionOfFailure(path, suites, parentOf)
 		}
 		if err != nil {
 			return nil, err
@@ -76,7 +80,7 @@ func Regressions(base string, suites []scenario.Suite) (all []Regression, err er
 }
 
 // regressionOfFailure returns the regression in a directory, or nil if it belongs to another test.
-func regressionOfFailure(dir string, suites []scenario.Suite) (*Regression, error) {
+func regressionOfFailure(dir string, suites []scenario.Suite, parentOf func(string) string) (*Regression, error) {
 	f, err := Read(dir)
 	if err != nil {
 		return nil, err
@@ -92,14 +96,17 @@ func regressionOfFailure(dir string, suites []scenario.Suite) (*Regression, erro
 	sc, err := suites[i].Find(f.Scenario, f.Options.Schedule)
 	isStore := func(sc scenario.Scenario) bool { return sc.Store != nil }
 	differsByTest := f.Suite == scenario.OwnSuite || slices.ContainsFunc(suites[i].Scenarios, isStore)
-	if err != nil && differsByTest {
+	isFromThisTest := parentOf != nil && path.Dir(f.Task()) == parentOf(f.Suite)
+	if err != nil && differsByTest && !isFromThisTest {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
+		return nil, fmt.Errorf("%s: %w; correct its %s, or delete the regression", dir, err, runfile.ReplayName)
 	}
 	sc.Seed = cmp.Or(sc.Seed, &f.Seed)
-	return &Regression{Suite: f.Suite, Scenario: sc, Options: f.Options, Variations: f.Before.variationsToDetect()}, nil
+	return &Regression{
+		Suite: f.Suite, Scenario: sc, Options: f.Options, Variations: f.Before.variationsToDetect(), Failure: f,
+	}, nil
 }
 
 // regressionOfSchedule returns the regression for the first suite that can run a schedule, or nil if the schedule is

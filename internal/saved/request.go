@@ -69,6 +69,8 @@ type Outcome struct {
 	Divergence string
 	// ChangedInputs is the result of [Failure.ChangedInputs].
 	ChangedInputs []string
+	// Doubts has the reasons for which passing runs say nothing about the failure.
+	Doubts []string
 	// Variation is the variation that failed although Run did not, or nil.
 	Variation *results.Run
 	// Text describes the failure of Variation, or else that of Run.
@@ -88,5 +90,6 @@ func (o *Outcome) Violation() *results.Run {
 // IsFixed reports whether no run shows a bug, and too many variations pass for that to be luck.
 func (o *Outcome) IsFixed() bool {
 	passes, ok := o.Before.PassesToConfirm()
-	return ok && o.Now.Passed >= passes && o.Now.Failed == 0 && o.Variation == nil && o.Run.Failure == nil
+	showsNoBug := o.Now.Failed == 0 && o.Variation == nil && (o.Run.Failure == nil || o.Run.HasWarning())
+	return ok && o.Now.Passed >= passes && showsNoBug && len(o.Doubts) == 0
 }

@@ -38,6 +38,7 @@ func TestReadRejectsHostileFiles(t *testing.T) {
 		`got "./download"`:   func(f *Failure) { f.Origin.Package = "./download" },
 		`got "a/..."`:        func(f *Failure) { f.Origin.Package = "a/..." },
 		`got "../a.yaml"`:    func(f *Failure) { f.Origin.Path = "../a.yaml" },
+		`got "-container"`:   func(f *Failure) { f.Origin = Origin{FrontEnd: Lab, Flags: []string{"-container"}} },
 		"want tasks":         func(f *Failure) { f.Tasks = nil },
 		"want a first seed":  func(f *Failure) { f.First = 8 },
 		"Passed:-1":          func(f *Failure) { f.Before.Passed = -1 },
@@ -82,7 +83,7 @@ func TestRegressions(t *testing.T) {
 	save("program.json", schedule.Schedule{Replicas: 3, Clients: 2, Length: 1})
 	chaos := []scenario.Suite{{Name: "chaos", Scenarios: schedule.ForRafts(), Pinned: schedule.Raft.Scheduled}}
 
-	all, err := Regressions(base, chaos)
+	all, err := Regressions(base, chaos, nil)
 	require.NoError(t, err)
 	var got []string
 	for _, r := range all {
@@ -90,14 +91,28 @@ func TestRegressions(t *testing.T) {
 	}
 	require.Equal(t, []string{"regression-lost-vote Swarm 7 50", "regression-raft Schedule 3 20"}, got)
 
-	all, err = Regressions(base, []scenario.Suite{{Name: "election"}})
+	all, err = Regressions(base, []scenario.Suite{{Name: "election"}}, nil)
 	require.NoError(t, err)
 	require.Empty(t, all)
 
-	_, err = Regressions(base, []scenario.Suite{{Name: "chaos"}})
+	_, err = Regressions(base, []scenario.Suite{{Name: "chaos"}}, nil)
 	require.ErrorContains(t, err, "has no scenario Swarm")
 
 	save("broken.json", schedule.Schedule{})
-	_, err = Regressions(base, chaos)
+	_, err = Regressions(base, chaos, nil)
 	require.ErrorContains(t, err, "broken.json")
+}
+
+func TestRegressionOfRemovedScenario(t *testing.T) {
+	base := t.TempDir()
+	f := example()
+	f.Suite = scenario.OwnSuite
+	f.Tasks = []string{"TestOwn/Swarm"}
+	write(t, filepath.Join(base, RegressionsDir, "old"), f)
+	own := []scenario.Suite{{Name: scenario.OwnSuite}}
+
+	_, err := Regressions(base, own, func(string) string { return "TestOwn" })
+	require.ErrorContains(t, err, "has no scenario Swarm")
+	_, err = Regressions(base, own, func(string) string { return "TestOther" })
+	require.NoError(t, err)
 }

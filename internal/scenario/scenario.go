@@ -126,6 +126,8 @@ type Scenario struct {
 	Seeds int
 	// Seed, if not nil, is the only seed of the scenario.
 	Seed *uint64
+	// Encode, if not nil, returns the schedule that the scenario runs.
+	Encode func() []byte
 	// Reduce, if not nil, searches for a smaller scenario that fails in the same way.
 	Reduce func(r Reduction) Reduced
 }

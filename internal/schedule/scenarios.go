@@ -101,7 +101,7 @@ func (s Schedule) Scenario() scenario.Scenario {
 	sc := scenario.Scenario{
 		Name: FileScenario, Paper: figure3,
 		Claim: map[System]string{Raft: raftClaim, Service: serviceClaim, Program: programClaim}[s.System],
-		Seed:  &s.Seed, Replicas: s.Replicas, Members: s.Members, Needs: s.needs(),
+		Seed:  &s.Seed, Replicas: s.Replicas, Members: s.Members, Needs: s.needs(), Encode: s.Encode,
 	}
 
 	if s.parts() > 0 {

@@ -40,6 +40,12 @@ func (s *Sim) ChooseAll(options map[string][]string) map[string]string {
 func (s *Sim) choose(name string, values []string) (index int, first []string) {
 	hash := digest.Hash(0).Number(s.config.Seed).Text(s.config.ChoiceSalt).Text(name)
 	index = int(uint64(hash) % uint64(len(values)))
+	if forced, ok := s.config.Choices[name]; ok && values[index] != forced && slices.Contains(values, forced) {
+		index = slices.Index(values, forced)
+	}
+	if s.config.WatchChoice != nil {
+		s.config.WatchChoice(name, values[index])
+	}
 	return index, s.choices.record(name, values, index)
 }
 

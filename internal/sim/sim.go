@@ -40,6 +40,10 @@ type Config struct {
 	// other random numbers, and messages and threads get other delays. The scenario's own choices, the workload and the
 	// configuration still follow from Seed alone.
 	Variation int
+	// Choices overrides the seed's choice for each option that offers the given value.
+	Choices map[string]string
+	// WatchChoice, if not nil, gets each choice at once, on any goroutine.
+	WatchChoice func(name, value string)
 	// ChoiceSalt gives scenarios with the same seed different configurations. See [Instance.Choose].
 	ChoiceSalt string
 	// Volatile means that the scenario must not crash nodes, because the Raft may not persist its state.

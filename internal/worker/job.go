@@ -42,7 +42,7 @@ type Job struct {
 	Shrink bool `json:",omitempty"`
 	// SearchTime, if not 0, is the time after which each of these searches begins no further run.
 	SearchTime time.Duration `json:",omitempty"`
-	// StreamEvents asks for each event when it happens, because the run may end its process.
+	// StreamEvents asks for each event and each choice when it happens, because the run may end its process.
 	StreamEvents bool `json:",omitempty"`
 }
 

@@ -67,6 +67,9 @@ func (a *Assignment) Do(w Worker) {
 	w.Observe = func(activity results.Activity) { a.send(Answer{Activity: &activity}) }
 	if a.StreamEvents {
 		w.watch = func(e trace.Event) { a.send(Answer{Event: &e}) }
+		w.watchChoice = func(name, value string) {
+			a.send(Answer{Run: results.Run{Choices: map[string]string{name: value}}})
+		}
 	}
 	for answer := range w.Run(context.Background(), a.Job) {
 		a.send(answer)

@@ -46,6 +46,7 @@ type Worker struct {
 	isRerun    bool              // see [Job.IsReplay]
 
 	clientPrinted func(time.Duration, string) // see [sim.Config.ClientPrinted]
+	watchChoice   func(name, value string)    // see [sim.Config.WatchChoice]
 
 	isSearching   bool // the runs vary a failure that is already confirmed
 	padsSnapshots bool // see [sim.Config.PadsSnapshots]
@@ -276,6 +277,8 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 		Scenario: w.name, Seed: seed, ChoiceSalt: w.choiceSalt(), Date: date, Changes: changes, Without: w.without,
 		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress, PadsSnapshots: w.padsSnapshots,
 		Variation:     o.Variation,
+		Choices:       o.Choices,
+		WatchChoice:   w.watchChoice,
 		Limits:        bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
 		ClientPrinted: w.clientPrinted,
 		Debug:         debugger.Requested().For(w.name, seed),

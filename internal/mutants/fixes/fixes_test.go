@@ -26,9 +26,7 @@ const root = "../../.."
 func TestFixes(t *testing.T) {
 	testenv.Long(t, "builds and runs each bug several times")
 	testenv.NeedCommands(t, "/usr/bin/python3")
-	raftcheck := filepath.Join(t.TempDir(), "raftcheck")
-	output, err := exec.Command("go", "build", "-o", raftcheck, project.Command).CombinedOutput()
-	require.NoError(t, err, "%s", output)
+	raftcheck := build(t)
 
 	for _, s := range systems {
 		for i, b := range s.bugs {
@@ -42,6 +40,14 @@ func TestFixes(t *testing.T) {
 			})
 		}
 	}
+}
+
+// build returns the path of the command raftcheck.
+func build(t *testing.T) string {
+	path := filepath.Join(t.TempDir(), "raftcheck")
+	output, err := exec.Command("go", "build", "-o", path, project.Command).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return path
 }
 
 // A checkout is a copy of a system.

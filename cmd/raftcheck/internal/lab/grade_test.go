@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/saved"
 )
 
 // gradeOf returns the grade for results.
@@ -180,4 +181,10 @@ func TestGradeNeedsASandbox(t *testing.T) {
 	require.NoError(t, err)
 	_, err = parse([]string{"-grade", "-container", "-race", "testdata/2024"}, io.Discard)
 	require.ErrorContains(t, err, "-grade cannot use the race detector")
+}
+
+func TestContainerIsNotSaved(t *testing.T) {
+	o := options{grade: true, container: true}
+	require.NotContains(t, string(saved.Failure{Origin: o.origin()}.Encode()), "container")
+	require.Contains(t, launch.Args(o.origin(), nil, nil), "-container")
 }

@@ -290,7 +290,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		},
 		OwnDir:      true, // the code may create files where it runs, and other runs must not see them
 		Environ:     b.environ,
-		Origin:      saved.Origin{FrontEnd: saved.Lab, Path: saved.RelativePath(o.dir), Flags: o.replayFlags()},
+		Origin:      o.origin(),
 		Args:        []string{o.dir},
 		Skipped:     skipped,
 		Excludes:    profile.Excludes,
@@ -332,6 +332,17 @@ func commitsNothing(r *results.Results) bool {
 		})
 }
 
+// origin describes the lab for a saved failure.
+func (o *options) origin() saved.Origin {
+	origin := saved.Origin{
+		FrontEnd: saved.Lab, Path: saved.RelativePath(o.dir), Flags: o.replayFlags(), LocalCode: o.dir,
+	}
+	if o.container {
+		origin.LocalFlags = []string{"-container"}
+	}
+	return origin
+}
+
 // replayFlags returns the flags of this subcommand that a replay must repeat.
 func (o *options) replayFlags() (words []string) {
 	if o.part != "" && !o.isPartFound {
@@ -342,9 +353,6 @@ func (o *options) replayFlags() (words []string) {
 	}
 	if o.grade {
 		words = append(words, "-grade")
-	}
-	if o.container {
-		words = append(words, "-container")
 	}
 	return words
 }

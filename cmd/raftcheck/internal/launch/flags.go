@@ -86,7 +86,7 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 		}
 	}
 	if f.RegressionsBase != "" && f.Schedule == "" && f.Change == "" {
-		f.regressions, err = saved.Regressions(f.RegressionsBase, f.suites())
+		f.regressions, err = saved.Regressions(f.RegressionsBase, f.suites(), nil)
 		if err != nil {
 			return err
 		}

@@ -62,6 +62,8 @@ type Target struct {
 	Args   []string
 	// InputFiles is [driver.Plan.InputFiles].
 	InputFiles []string
+	// Description is [driver.Plan.Description].
+	Description any
 	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
 	Skipped []results.Skipped
 	// Excludes, if not nil, reports whether to skip a scenario that the implementation could run, and why.
@@ -173,6 +175,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 		return nil, err
 	}
 	plan.Origin = e.target.Origin
+	plan.Description = e.target.Description
 	plan.InputFiles = e.target.InputFiles
 	plan.RunsAll = e.target.RunsAll
 	plan.Cutoff = e.reporter.cutoff.reached
@@ -240,7 +243,7 @@ func (e *execution) skipped(t task) *results.Skipped {
 // workers returns the means to start the processes of the target.
 func (e *execution) workers() (w driver.Workers) {
 	w.Command = func(ctx context.Context, ids []string) (*exec.Cmd, error) {
-		words := e.target.Worker(ids[0]) // no task runs here, so none has earlier ones
+		words := e.target.Worker(ids[len(ids)-1]) // Only a regression from go test can have earlier tasks.
 		command := e.temp.Command(ctx, e.target.Environ, words[0], words[1:]...)
 		processors := "GOMAXPROCS=" + cmp.Or(os.Getenv("GOMAXPROCS"), "1") // the others run other scenarios
 		command.Env = slices.Concat(command.Env, []string{processors}, e.target.Env)

@@ -93,7 +93,7 @@ func (r *reporter) Command(replay driver.Replay) string {
 
 // Args returns the arguments of raftcheck for a subcommand, given values of [Flags] and [Target.Args].
 func Args(origin saved.Origin, flags, target []string) []string {
-	words := slices.Concat([]string{string(origin.FrontEnd)}, origin.Flags, flags)
+	words := slices.Concat([]string{string(origin.FrontEnd)}, origin.Flags, origin.LocalFlags, flags)
 	if origin.FrontEnd == saved.Node {
 		words = append(words, "--")
 	}

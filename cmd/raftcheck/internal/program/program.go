@@ -93,10 +93,12 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	return f.Execute(ctx, launch.Target{
 		Declare: driver.DeclareInYAML,
 		Tested:  strings.TrimSpace(setup.Name + " " + setup.Version), Raft: setup.Implementation(),
-		Worker: func(string) []string { return []string{setup.Binaries.Client, "program", name} },
-		Origin: saved.Origin{FrontEnd: saved.Program, Path: saved.RelativePath(name)}, Args: []string{name},
-		InputFiles: []string{name, setup.Binaries.Main},
-		Notes:      func(*results.Results) []string { return nil },
+		Worker:      func(string) []string { return []string{setup.Binaries.Client, "program", name} },
+		Origin:      saved.Origin{FrontEnd: saved.Program, Path: saved.RelativePath(name), LocalCode: name},
+		Args:        []string{name},
+		Description: setup.Program,
+		InputFiles:  []string{name, setup.Binaries.Main},
+		Notes:       func(*results.Results) []string { return nil },
 	}, stdout)
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
-	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
@@ -38,7 +37,7 @@ func (r *replay) locate(ctx context.Context) error {
 	}
 
 	if !hasArgs {
-		if err := r.locatePath(); err != nil {
+		if err := r.locatePath(ctx); err != nil {
 			return err
 		}
 	}
@@ -46,11 +45,11 @@ func (r *replay) locate(ctx context.Context) error {
 	if origin.FrontEnd == saved.Program {
 		r.base = filepath.Dir(r.base)
 	}
-	return nil
+	return r.checkNotInFailure(r.args[0])
 }
 
 // locatePath makes the saved path of a lab or a YAML file the argument.
-func (r *replay) locatePath() error {
+func (r *replay) locatePath(ctx context.Context) error {
 	origin := r.failure.Origin
 	path := origin.LocalPath()
 	if path == "" {
@@ -58,44 +57,22 @@ func (r *replay) locatePath() error {
 			cmp.Or(origin.Path, "the "+string(origin.FrontEnd)))
 	}
 	r.args = []string{path}
-	return r.checkOwnCode(path)
+	return r.checkOwnCode(ctx, path, "")
 }
 
 // locatePackage checks that the go command finds exactly the saved package.
 func (r *replay) locatePackage(ctx context.Context) error {
 	name := r.failure.Origin.Package
-	output, err := exec.CommandContext(ctx, "go", "list", "-e", "-find", "-json=ImportPath,Dir", name).Output()
+	output, err := exec.CommandContext(ctx, "go", "list", "-e", "-find", "-json=ImportPath,Dir,Root", name).Output()
 	if errors.Is(err, exec.ErrNotFound) {
 		return err
 	}
-	var found struct{ ImportPath, Dir string }
+	var found struct{ ImportPath, Dir, Root string }
 	if json.Unmarshal(output, &found) != nil || found.ImportPath != name || found.Dir == "" {
 		return fmt.Errorf("go list does not find the package %s here: run this in its module", name)
 	}
 	r.base = found.Dir
-	return r.checkOwnCode(found.Dir)
-}
-
-// checkOwnCode returns an error if the code at a path came with the failure, or with the results around it.
-func (r *replay) checkOwnCode(path string) error {
-	here, err := os.Getwd()
-	if err != nil {
-		return err
-	}
-	for dir := r.request.Dir; !contains(dir, here); dir = filepath.Dir(dir) {
-		_, err := os.Stat(filepath.Join(dir, results.FileName))
-		isResult := err == nil || dir == r.request.Dir
-		if isResult && contains(dir, path) {
-			return fmt.Errorf("want code from your checkout, but the failure names %s among the results", path)
-		}
-	}
-	return nil
-}
-
-// contains reports whether an absolute path is dir or below it.
-func contains(dir, path string) bool {
-	relative, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(relative)
+	return r.checkOwnCode(ctx, found.Dir, found.Root)
 }
 
 // command returns the front end's command for the saved run. debug may be nil.

@@ -40,6 +40,7 @@ func (r *replay) describe(o *saved.Outcome) string {
 // verdict returns the exit code and the last lines of the output.
 func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 	property := r.failure.Property
+	passes := saved.Passes(o.Run, property)
 	isChanged := r.failure.Options.Change != ""
 	before := fmt.Sprintf("failed in %d of %d variations before", o.Before.Failed, o.Before.Checked())
 	counts := fmt.Sprintf("%s, %d of %d now", before, o.Now.Failed, o.Now.Checked())
@@ -58,14 +59,17 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 	case failed != nil:
 		return cli.Failed, "STILL FAILS, " + describeRate(o.Before)
 
-	case o.Run.Excuse != "":
+	case !passes && o.Run.Excuse != "":
 		return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the run ends with %s, which is excused (%s).",
 			o.Run.Failure.Property, o.Run.Excuse)
-	case o.Run.Failure != nil:
+	case !passes:
 		return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the run ends with %s, so it has no verdict.",
 			o.Run.Failure.Property)
 	case isChanged:
 		return cli.Passed, "PASSED with these changes. That says nothing about a fix."
+	case len(o.Doubts) > 0:
+		return cli.NotChecked, "INCONCLUSIVE: the replay passes, but this may only hide the bug:\n  " +
+			strings.Join(o.Doubts, "\n  ") + "\nUndo that and replay again, or run the whole test."
 	case o.IsFixed():
 		return cli.Passed, fmt.Sprintf("FIXED: %s.\nTo keep it as a regression test, copy %s into %s.",
 			counts, r.request.Dir, filepath.Join(r.base, saved.RegressionsDir))

@@ -18,6 +18,7 @@ func TestOnlyEvidenceConfirmsAFix(t *testing.T) {
 	same := &rules.Failure{Property: rules.OneVote}
 	other := &rules.Failure{Property: rules.NoPanic}
 	harness := &rules.Failure{Property: rules.Harness}
+	slow := results.Run{Failure: &rules.Failure{Property: rules.Efficiency}, Excuse: "warning"}
 	type outcome = saved.Outcome
 	for name, c := range map[string]struct {
 		exit int
@@ -30,6 +31,8 @@ func TestOnlyEvidenceConfirmsAFix(t *testing.T) {
 		"no verdict":        {cli.NotChecked, func(o *outcome) { o.Run.Failure = harness }},
 		"excused":           {cli.NotChecked, func(o *outcome) { o.Run = results.Run{Failure: same, Excuse: "known"} }},
 		"variation excused": {cli.NotChecked, func(o *outcome) { o.Now.Failed = 1 }},
+		"warning":           {cli.Passed, func(o *outcome) { o.Run = slow }},
+		"another test":      {cli.NotChecked, func(o *outcome) { o.Doubts = []string{"a rule is off"} }},
 		"not reached":       {cli.NotChecked, func(o *outcome) { o.Now = saved.Counts{Passed: 3, Unchecked: 99} }},
 		"rare before":       {cli.NotChecked, func(o *outcome) { o.Before.Failed = 2 }},
 		"not measured":      {cli.NotChecked, func(o *outcome) { o.Before = saved.Counts{} }},

@@ -1,0 +1,119 @@
+package driver
+
+import (
+	"fmt"
+	"hash/crc32"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/internal/project"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// conditions returns what a run of this task has tested.
+func (s *task) conditions(r results.Run) saved.Conditions {
+	c := saved.Conditions{
+		Version: project.Version(), Declared: s.declared(), Operations: saved.Operations(r),
+		Decoded: r.MessagesRead > 0, Unreadable: r.Unreadable, IncompleteRules: r.IncompleteRules,
+	}
+	if s.Scenario.Vary != nil {
+		if sc := s.Scenario.Vary(r.Seed, s.impl); sc.Encode != nil {
+			c.Schedule = hashOf(sc.Encode())
+		}
+	}
+	for _, k := range s.impl.Known {
+		c.Known = append(c.Known, hashOfIssue(k))
+	}
+	return c
+}
+
+func hashOf(data []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(data)) }
+
+func hashOfIssue(k raftiface.KnownIssue) string {
+	k.Reason = "" // It does not affect what the issue excuses.
+	return hashOf([]byte(DeclareInJSON(k) + k.Scenario))
+}
+
+// declared returns [saved.Conditions.Declared]. It omits the features that are off, since adding one hides nothing.
+func (s *task) declared() map[string]string {
+	declared := map[string]string{"-date": s.options.Date}
+	addFields(declared, "", s.impl)
+	addFields(declared, "Timing.", s.impl.Timing.WithDefaults())
+	addFields(declared, "", s.plan.Description)
+	delete(declared, "WallTimeout") // It depends on the host.
+	for _, name := range (raftiface.Features{}).Missing(s.impl.Features) {
+		declared["Features."+name] = "set"
+	}
+	if slices.Contains(s.plan.Origin.Flags, "-race") {
+		declared["-race"] = "set"
+	}
+	if s.options.Schedule == "" && s.Scenario.Vary == nil {
+		declared["the cluster size"] = fmt.Sprint(s.Scenario.Replicas)
+	}
+	return declared
+}
+
+// addFields adds the exported bools and numbers of a struct, and the functions that are set. It ignores other values.
+func addFields(declared map[string]string, prefix string, description any) {
+	v := reflect.ValueOf(description)
+	if v.Kind() != reflect.Struct {
+		return
+	}
+	for _, field := range reflect.VisibleFields(v.Type()) {
+		value, err := v.FieldByIndexErr(field.Index)
+		switch {
+		case err != nil || !field.IsExported():
+		case value.Kind() == reflect.Bool || value.CanInt():
+			declared[prefix+field.Name] = fmt.Sprint(value)
+		case value.Kind() == reflect.Func && !value.IsNil():
+			declared[prefix+field.Name] = "set"
+		}
+	}
+}
+
+// An audit collects the reasons for which a replay and its variations may pass although a bug is still there.
+type audit struct {
+	failure *saved.Failure
+	known   []raftiface.KnownIssue
+	doubts  []string // those that no further run can dispel
+	unseen  []string // the operations of the failed run that no run has completed since
+}
+
+func (s *task) newAudit(f *saved.Failure, replay results.Run) *audit {
+	a := &audit{failure: f, known: s.impl.Known, unseen: slices.Clone(f.Conditions.Operations)}
+	a.doubts = f.Doubts(replay, s.conditions(replay))
+	a.add(replay)
+	return a
+}
+
+// add examines a run that shows no violation.
+func (a *audit) add(r results.Run) {
+	completed := saved.Operations(r)
+	a.unseen = slices.DeleteFunc(a.unseen, func(kind string) bool { return slices.Contains(completed, kind) })
+
+	// The runs that end early might be exactly those that would show the bug.
+	doubt := ""
+	switch {
+	case r.IsInconclusive() && a.failure.Before.Unchecked == 0:
+		doubt = fmt.Sprintf("variations now end with %s, which is no verdict", r.Failure.Property)
+	case r.IsExcused():
+		k, ok := r.Failure.Excuse(a.known, r.Name(), r.Seed)
+		if ok && !slices.Contains(a.failure.Conditions.Known, hashOfIssue(k)) {
+			doubt = fmt.Sprintf("a new known issue excuses violations of %s", r.Failure.Property)
+		}
+	}
+	if doubt != "" && !slices.Contains(a.doubts, doubt) {
+		a.doubts = append(a.doubts, doubt)
+	}
+}
+
+// result returns [saved.Outcome.Doubts].
+func (a *audit) result() []string {
+	if len(a.unseen) == 0 {
+		return a.doubts
+	}
+	return append(slices.Clone(a.doubts), "no run completes these operations anymore: "+strings.Join(a.unseen, ", "))
+}

@@ -1,0 +1,143 @@
+package driver
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/saved"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/schedule"
+	"github.com/raftcheck/raftcheck/internal/worker"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// savedTask returns a task, a run of it that passes, and a failure under the same conditions.
+func savedTask(t *testing.T) (*task, results.Run, *saved.Failure) {
+	impl := raftiface.Implementation{Features: raftiface.Features{Snapshots: true}}
+	plan := Plan{Description: struct{ RestartOnExit bool }{}}
+	s := newDriver(t, plan, impl).newTask(Task{
+		Suite: "s", Scenario: scenario.Scenario{Name: "B", Replicas: 3}, ID: "Test/s/B", Reporter: new(lines),
+	})
+	r := s.Result(7, 3, nil)
+	r.MessagesRead = 1
+	r.Kinds = []string{"delete", "get"}
+	r.Choices = map[string]string{"batch": "1"}
+	return s, r, &saved.Failure{
+		Origin: saved.Origin{FrontEnd: saved.Lab}, Tasks: []string{s.id}, Suite: "s", Scenario: "B", First: 7, Seed: 7,
+		Options: worker.Options{Choices: map[string]string{"batch": "1"}}, Property: rules.OneVote, Trace: "1",
+		Conditions: s.conditions(r), Before: saved.Counts{Failed: 10, Passed: 4},
+	}
+}
+
+// answerWith makes each worker process send these runs. It returns the commands, whose last arguments are the tasks.
+func answerWith(s *task, runs ...results.Run) *[]*exec.Cmd {
+	var commands []*exec.Cmd
+	s.workers.Command = func(ctx context.Context, ids []string) (*exec.Cmd, error) {
+		answers := ""
+		for _, r := range runs {
+			answers += toJSON(worker.Answer{Run: r, Details: &worker.Details{}, Last: true}) + "\n"
+		}
+		command := exec.CommandContext(ctx, "sh", append([]string{"-c", `printf %s "$0" >&3`, answers}, ids...)...)
+		commands = append(commands, command)
+		return command, nil
+	}
+	return &commands
+}
+
+func TestEditsThatHideABug(t *testing.T) {
+	rule := []rules.Property{rules.OneVote}
+	type run = results.Run
+	for want, edit := range map[string]func(*task, *run){
+		"batch was 1, and is now 2": func(_ *task, r *run) { r.Choices["batch"] = "2" },
+		"cache was not set":         func(_ *task, r *run) { r.Choices["cache"] = "off" },
+		"is now ignored":            func(_ *task, r *run) { r.Ignored = rule },
+		"needs messages":            func(_ *task, r *run) { r.IncompleteRules = rule },
+		"cannot be decoded":         func(_ *task, r *run) { r.MessagesRead = 0 },
+		"anymore: delete":           func(_ *task, r *run) { r.Kinds = []string{"get"} },
+		"Features.Snapshots":        func(s *task, _ *run) { s.impl.Features.Snapshots = false },
+		"Timing.Election was 5s":    func(s *task, _ *run) { s.impl.Timing.Election = time.Hour },
+		"MayLeak":                   func(s *task, _ *run) { s.impl.MayLeak = true },
+		"RestartOnExit":             func(s *task, _ *run) { s.plan.Description = struct{ RestartOnExit bool }{true} },
+		"no verdict":                func(_ *task, r *run) { r.Failure = &rules.Failure{Property: rules.Harness} },
+		"new known issue": func(s *task, r *run) {
+			s.impl.Known = []raftiface.KnownIssue{
+				{Property: string(rules.NoPanic), Scenario: "s/B", Seeds: []uint64{7}},
+			}
+			r.Failure = &rules.Failure{Property: rules.NoPanic}
+			r.Excuse = "known"
+		},
+	} {
+		s, r, f := savedTask(t)
+		require.Empty(t, s.newAudit(f, r).result())
+		edit(s, &r)
+		require.Contains(t, fmt.Sprint(s.newAudit(f, r).result()), want)
+	}
+}
+
+func TestSeedMustMeanTheSame(t *testing.T) {
+	s, r, f := savedTask(t)
+	f.Conditions.Version = "v0.0.1"
+	require.Contains(t, fmt.Sprint(s.newAudit(f, r).result()), "version was v0.0.1")
+
+	s.Scenario = schedule.ForRafts()[0]
+	s.impl.Sizes = []int{5}
+	f.Conditions = s.conditions(r)
+	f.Conditions.Version = "v0.0.1"
+	require.Empty(t, s.newAudit(f, r).result(), "the schedule is the same")
+	s.impl.Sizes = []int{3}
+	require.Contains(t, fmt.Sprint(s.newAudit(f, r).result()), "another schedule")
+}
+
+func TestWarningsCountAsPasses(t *testing.T) {
+	for _, c := range []struct {
+		saved    rules.Property
+		endedRun bool
+		want     int
+	}{{rules.OneVote, false, saved.MinVariations}, {rules.OneVote, true, 0}, {rules.RecoveryTime, false, 0}} {
+		s, r, f := savedTask(t)
+		f.Property = c.saved
+		f.Before = saved.Counts{} // This limits the number of variations.
+		r.Failure = &rules.Failure{Property: rules.Efficiency, EndedRun: c.endedRun}
+		answerWith(s, slices.Repeat([]results.Run{r}, saved.MinVariations)...)
+		o := &saved.Outcome{Run: r}
+		require.NoError(t, s.confirm(t.Context(), f, o, 0))
+		require.Equal(t, c.want, o.Now.Passed)
+	}
+}
+
+func TestShortMeasurementKeepsTheBaseline(t *testing.T) {
+	s, r, f := savedTask(t)
+	answerWith(s)
+	request := &saved.Request{Dir: t.TempDir()} // without any time
+	require.NoError(t, runfile.WriteDir(request.Dir, map[string][]byte{runfile.ReplayName: f.Encode()}))
+	require.NoError(t, s.topUp(t.Context(), request, &saved.Outcome{Run: r, Divergence: "differs", Before: f.Before}))
+
+	after, err := saved.Read(request.Dir)
+	require.NoError(t, err)
+	require.Equal(t, f.Before, after.Before)
+}
+
+func TestRegressionRepeatsItsConditions(t *testing.T) {
+	s, r, f := savedTask(t)
+	f.Tasks = []string{"TestOldName/r/A", "TestOldName/s/B"}
+	f.First = 5
+	r.Choices["batch"] = "2"
+	commands := answerWith(s, r)
+	s.asRegression(&saved.Regression{Failure: f, Options: f.Options})
+
+	shown, err := s.runRegression(t.Context(), f.Seed)
+	require.NoError(t, err)
+	require.Subset(t, (*commands)[0].Args, []string{"Test/r/A", "Test/s/B"})
+	env := (*commands)[0].Env
+	require.Contains(t, env[len(env)-1], `"First":5,"Seeds":3,"Choices":{"batch":"1"}`)
+	require.Equal(t, "the option batch was 1, and is now 2", shown.NotReached)
+}

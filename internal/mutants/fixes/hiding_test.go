@@ -1,0 +1,71 @@
+package fixes
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/stretchr/testify/require"
+)
+
+// wrappedTest is a test of the Raft, with places for statements in Make and in the test function.
+const wrappedTest = `package raft
+
+import (
+	"flag"
+	"os"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites"
+)
+
+var exit = os.Exit
+
+func TestRaft(t *testing.T) {
+	flag.Set("raft.isolate", "true")
+	impl := Implementation()
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		%s
+		return Implementation().Make(env)
+	}
+	%s
+	suites.Run(t, impl)
+}
+`
+
+// TestHiddenBugs checks that an edit of the test is not taken for a fix.
+func TestHiddenBugs(t *testing.T) {
+	testenv.Long(t, "builds a test several times")
+	c := newCheckout(t, systems[0], build(t))
+	wrap := func(inMake, inTest string) { c.write("raft_test.go", fmt.Sprintf(wrappedTest, inMake, inTest)) }
+	find := func(pattern string) string {
+		dir := filepath.Join(c.dir, "out", pattern) // The code is untracked, and in one tree with its failure.
+		found := filepath.Dir(c.test(cli.Failed, pattern).Runs[0].Report)
+		require.NoError(t, os.CopyFS(dir, os.DirFS(found)))
+		return dir
+	}
+	isInconclusive := func(reason string, args ...string) {
+		require.Contains(t, c.run(cli.NotChecked, append([]string{c.raftcheck, "replay"}, args...)...), reason)
+	}
+
+	const crash = `if raftiface.Choose(env.Chooser, "n", %s) < 0 { exit(3) }`
+	wrap(fmt.Sprintf(crash, "-1, -2"), "")
+	dir := find("InitialElection")
+	wrap(fmt.Sprintf(crash, "1, 2, 3, 4, 5, 6, 7, 8, 9, -1, -2"), "")
+	c.replay(cli.Failed, "-for=1m", dir)
+	wrap(fmt.Sprintf(crash, "1, 2"), "")
+	isInconclusive("the option n was -", dir)
+
+	const slow = `env.Warnf("slow")`
+	wrap(slow, "impl.Efficient = false")
+	c.setEdits(c.bugs[0].edit)
+	dir = find("VoteSurvivesCrash")
+	c.replay(cli.Failed, "-for=1m", dir)
+	c.setEdits()
+	c.replay(cli.Passed, dir)
+	isInconclusive("One Vote is now ignored", dir, "--", "-raft.ignore=One Vote")
+}

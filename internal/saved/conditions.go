@@ -1,0 +1,108 @@
+package saved
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
+
+// Conditions say what a run has tested. A run that passes under other conditions says nothing about a saved failure.
+type Conditions struct {
+	// Version is that of raftcheck.
+	Version string `json:"version,omitempty"`
+	// Schedule is a hash of the schedule that the seed generated, or "" if the scenario generates none.
+	Schedule string `json:"schedule,omitempty"`
+	// Declared has the declarations that select faults and checks, by names such as "Features.Snapshots".
+	Declared map[string]string `json:"declared,omitempty"`
+	// Known has a hash of each known issue.
+	Known []string `json:"known,omitempty"`
+	// Operations is the result of the function [Operations].
+	Operations []string `json:"operations,omitempty"`
+	// Decoded means that some messages could be decoded. The other two fields are those of [results.Run].
+	Decoded         bool             `json:"decoded,omitempty"`
+	Unreadable      []string         `json:"unreadable,omitempty"`
+	IncompleteRules []rules.Property `json:"incomplete_rules,omitempty"`
+}
+
+// Operations returns the kinds of operations that the clients and the administrator have completed in a run.
+func Operations(r results.Run) []string {
+	kinds := slices.Clone(r.Kinds)
+	if r.Program == nil {
+		return kinds
+	}
+	if r.Program.Watched > 0 {
+		kinds = append(kinds, "watch")
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Program.Admin)) {
+		if r.Program.Admin[name] > 0 {
+			kinds = append(kinds, name)
+		}
+	}
+	return kinds
+}
+
+// Doubts returns the reasons for which a replay, and so its variations, may pass although the bug is still there.
+func (f *Failure) Doubts(replay results.Run, now Conditions) (doubts []string) {
+	before := f.Conditions
+	switch {
+	case f.Options.Schedule != "":
+	case before.Schedule != "" && before.Schedule != now.Schedule:
+		doubts = append(doubts, "the seed now generates another schedule")
+	case before.Schedule == "" && before.Version != now.Version:
+		doubts = append(doubts, describeChange("raftcheck's version", before.Version, now.Version))
+	}
+	for _, name := range slices.Sorted(maps.Keys(before.Declared)) {
+		if before.Declared[name] != now.Declared[name] {
+			doubts = append(doubts, describeChange(name, before.Declared[name], now.Declared[name]))
+		}
+	}
+	if !f.IsCheckedBy(replay) {
+		doubts = append(doubts, fmt.Sprintf("%s is now ignored, or needs messages that cannot be decoded", f.Property))
+	}
+	return append(doubts, f.changedChoices(replay.Choices)...)
+}
+
+// changedChoices describes the options that were added or removed, or that no longer offer their saved value.
+func (f *Failure) changedChoices(now map[string]string) (changes []string) {
+	before := f.Options.Choices
+	names := slices.Collect(maps.Keys(before))
+	if f.Trace != "" { // A run that ends its process has no hash, and may not have reported its choices.
+		names = slices.AppendSeq(names, maps.Keys(now))
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if before[name] != now[name] {
+			changes = append(changes, describeChange("the option "+name, before[name], now[name]))
+		}
+	}
+	return changes
+}
+
+func describeChange(name, before, now string) string {
+	return fmt.Sprintf("%s was %s, and is now %s", name, cmp.Or(before, "not set"), cmp.Or(now, "not set"))
+}
+
+// IsCheckedBy reports whether a run has checked the violated property as fully as the failed run did.
+func (f *Failure) IsCheckedBy(r results.Run) bool {
+	before := f.Conditions
+	switch {
+	case slices.Contains(r.Ignored, f.Property):
+		return false
+	case rules.IsRule(f.Property) && before.Decoded && r.MessagesRead == 0:
+		return false
+	case slices.Contains(r.IncompleteRules, f.Property):
+		isNew := func(kind string) bool { return !slices.Contains(before.Unreadable, kind) }
+		return slices.Contains(before.IncompleteRules, f.Property) && !slices.ContainsFunc(r.Unreadable, isNew)
+	}
+	return true
+}
+
+// Passes reports whether a run went on to its end without violating a property. A performance warning does not matter,
+// unless the property is one too: a run reports only its first warning.
+func Passes(r results.Run, property rules.Property) bool {
+	return r.Failure == nil || r.HasWarning() && property.Class() != rules.Performance
+}

@@ -1,0 +1,43 @@
+package saved
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// Trust records that the user has chosen to test the code at an absolute path, so that a replay may run it too. The
+// record is an empty file in the user's cache, where a download cannot forge it.
+func Trust(path string) error {
+	marker, err := trustMarker(path)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(marker), 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(marker, nil, 0o600)
+}
+
+// IsTrusted reports whether [Trust] was called for an absolute path.
+func IsTrusted(path string) bool {
+	marker, err := trustMarker(path)
+	if err != nil {
+		return false
+	}
+	_, err = os.Stat(marker)
+	return err == nil
+}
+
+func trustMarker(path string) (string, error) {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return "", err
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(cache, "raftcheck", "trusted", fmt.Sprintf("%x", sha256.Sum256([]byte(path)))), nil
+}
