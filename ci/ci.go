@@ -43,7 +43,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("ci", flag.ContinueOnError)
 	o.Define(flags)
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
-	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your packages and servers to the results")
+	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results")
 	flags.StringVar(&o.dir, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	flags.BoolVar(&o.verbose, "v", false, "print a line for each scenario")
 	o.packages, err = cli.Parse(flags, args, usage, stdout)

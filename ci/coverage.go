@@ -2,6 +2,7 @@ package ci
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,6 +18,10 @@ func countersDir(temp process.Temp) string { return filepath.Join(temp.Dir, "cou
 
 // prepareCoverage creates [countersDir], and returns the arguments of go test that fill it.
 func (o *options) prepareCoverage(ctx context.Context, temp process.Temp) ([]string, error) {
+	if strings.Contains(os.Getenv("GOFLAGS"), "-overlay") {
+		return nil, errors.New("-cover: remove -overlay from GOFLAGS, because Go would test the original files instead")
+	}
+
 	var messages process.Tail
 	list := append([]string{"list", "-e", "-deps", "-test", "-f", coverage.ListFormat}, o.packages...)
 	command := temp.Command(ctx, nil, "go", list...)

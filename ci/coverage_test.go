@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/machine"
+	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/testenv"
@@ -85,4 +86,10 @@ func TestCoverageIncludesKilledServers(t *testing.T) {
 		require.Contains(t, output, profiles[0])
 		requireCovered(t, profiles[0], "main", "RequestVote", "Snapshot")
 	})
+}
+
+func TestCoverageRefusesAnOverlay(t *testing.T) {
+	t.Setenv("GOFLAGS", "-overlay=edits.json")
+	_, err := new(options).prepareCoverage(t.Context(), process.Temp{})
+	require.ErrorContains(t, err, "remove -overlay")
 }

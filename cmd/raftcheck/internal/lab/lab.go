@@ -87,7 +87,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")
 	flags.BoolVar(&o.all, "all", false, "run all scenarios; otherwise a failing test stops after about 30 seconds")
 	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
-	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your files to the results")
+	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results")
 	flags.BoolVar(&o.grade, "grade", false, "write a score to results.json, and run the code in a sandbox")
 	flags.BoolVar(&o.container, "container", false, "this is a container, so -grade needs no sandbox")
 	dirs, err := cli.Parse(flags, args, usage, stdout)
