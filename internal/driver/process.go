@@ -67,6 +67,7 @@ func (s *task) runWorker(ctx context.Context, p workerSpec, got func(worker.Answ
 		command.Args = slices.Insert(command.Args, 1, "-"+coverage.TestFlag+"="+counters)
 	}
 
+	p.job.Choices = s.choices
 	answers, err := startWithJob(command, p.job)
 	if err != nil {
 		return exit{}, err

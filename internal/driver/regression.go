@@ -14,6 +14,9 @@ import (
 // asRegression makes the task run with the saved options, and report under the regression's name.
 func (s *task) asRegression(r *saved.Regression) {
 	s.regression = r
+	if r.Failure != nil {
+		s.choices = r.Failure.Choices
+	}
 	s.options = r.Options.Ignoring(s.options.Ignored()...)
 	s.options.Date = cmp.Or(s.options.Date, s.plan.Date)
 	s.reporter = regressionReporter{s.reporter, r}

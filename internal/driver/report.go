@@ -167,6 +167,7 @@ func (s *task) reportShrunk(ctx context.Context, smaller *worker.Shrunk, wholeDi
 		Suite: s.Suite, Scenario: scenario.Scenario{Name: smaller.Scenario, Replicas: a.Replicas},
 		ID: path.Dir(s.id) + "/" + smaller.Scenario, Workers: s.workers, Reporter: s.reporter,
 	})
+	shrunk.choices = s.choices
 	shrunk.options = s.options
 	shrunk.options.Schedule = filepath.Join(dir, runfile.ScheduleName)
 

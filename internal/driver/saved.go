@@ -32,14 +32,14 @@ func (s *task) writeDir(dir string, r *run, more ...markdown.Section) error {
 		return runfile.WriteDir(dir, files)
 	}
 
-	options := s.options
+	choices := s.choices
 	if r.Choices != nil {
-		options.Choices = r.Choices
+		choices = r.Choices
 	}
 	files[runfile.ReplayName] = saved.Failure{
 		Origin: s.plan.Origin, Tasks: r.ids, Suite: s.Suite, Scenario: s.Scenario.Name, First: r.first, Seed: r.Seed,
-		Options: options, Property: r.Failure.Property, Trace: r.Trace, Inputs: s.inputs(r.Run),
-		Conditions: s.conditions(r.Run),
+		Options: s.options, Property: r.Failure.Property, Trace: r.Trace, Inputs: s.inputs(r.Run),
+		Choices: choices, Conditions: s.conditions(r.Run),
 	}.Encode()
 	if s.options.Schedule != "" && files[runfile.ScheduleName] == nil {
 		schedule, err := os.ReadFile(s.options.Schedule)
@@ -76,7 +76,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 	if err != nil {
 		return err
 	}
-	s.options.Choices = f.Options.Choices
+	s.choices = f.Choices
 	r, output, err := s.runSaved(ctx, f)
 	if err != nil {
 		return err

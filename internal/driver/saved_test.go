@@ -33,7 +33,7 @@ func savedTask(t *testing.T) (*task, results.Run, *saved.Failure) {
 	r.Choices = map[string]string{"batch": "1"}
 	return s, r, &saved.Failure{
 		Origin: saved.Origin{FrontEnd: saved.Lab}, Tasks: []string{s.id}, Suite: "s", Scenario: "B", First: 7, Seed: 7,
-		Options: worker.Options{Choices: map[string]string{"batch": "1"}}, Property: rules.OneVote, Trace: "1",
+		Choices: map[string]string{"batch": "1"}, Property: rules.OneVote, Trace: "1",
 		Conditions: s.conditions(r), Before: saved.Counts{Failed: 10, Passed: 4},
 	}
 }

@@ -24,6 +24,7 @@ type task struct {
 	workers    Workers
 	reporter   Reporter
 	regression *saved.Regression // or nil
+	choices    map[string]string // those of the saved failure that the task repeats, or nil
 
 	options worker.Options // the plan's, also ignoring the invariants that several earlier scenarios violated
 	logDir  string         // see [worker.Job.LogDir]

@@ -68,7 +68,7 @@ func (f *Failure) Doubts(replay results.Run, now Conditions) (doubts []string) {
 
 // changedChoices describes the options that were added or removed, or that no longer offer their saved value.
 func (f *Failure) changedChoices(now map[string]string) (changes []string) {
-	before := f.Options.Choices
+	before := f.Choices
 	names := slices.Collect(maps.Keys(before))
 	if f.Trace != "" { // A run that ends its process has no hash, and may not have reported its choices.
 		names = slices.AppendSeq(names, maps.Keys(now))

@@ -37,6 +37,8 @@ type Failure struct {
 	Seed     uint64   `json:"seed"`
 	// In the file, Options.Schedule is "" or [runfile.ScheduleName]. [Read] turns it into a path.
 	Options worker.Options `json:"options,omitzero"`
+	// Choices has the values that the seed chose for the implementation's options. A replay keeps them.
+	Choices map[string]string `json:"choices,omitempty"`
 
 	// Property is what the run violated, and Trace is the hash of its events.
 	Property rules.Property `json:"property"`

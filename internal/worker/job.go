@@ -24,6 +24,8 @@ type Job struct {
 	// TimeLimit, if not 0, is the time after which no further seed begins.
 	TimeLimit time.Duration `json:",omitempty"`
 	Options
+	// Choices is [sim.Config.Choices] for the last seed of Scenario. Earlier runs make their own choices.
+	Choices map[string]string `json:",omitempty"`
 	// LastVariation, if not 0, asks for the variations of seed First from [Options.Variation] up to this one.
 	LastVariation int `json:",omitempty"`
 

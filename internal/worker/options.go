@@ -24,8 +24,6 @@ type Options struct {
 	Date string `json:",omitempty"`
 	// Variation is [sim.Config.Variation].
 	Variation int `json:",omitempty"`
-	// Choices is [sim.Config.Choices]. It has no flag, because only a saved failure sets it.
-	Choices map[string]string `json:",omitempty"`
 }
 
 // defaultDate is fixed instead of today's date, because programs derive IDs and random numbers from the clock. A seed

@@ -44,6 +44,7 @@ type Worker struct {
 	without    sim.Omissions     // the faults and delays that a search leaves out
 	searchTime time.Duration     // see [Job.SearchTime]
 	isRerun    bool              // see [Job.IsReplay]
+	choices    map[string]string // see [Job.Choices]
 
 	clientPrinted func(time.Duration, string) // see [sim.Config.ClientPrinted]
 	watchChoice   func(name, value string)    // see [sim.Config.WatchChoice]
@@ -67,6 +68,7 @@ func (w Worker) Run(ctx context.Context, job Job) iter.Seq[Answer] {
 	return func(yield func(Answer) bool) {
 		tuneGC()
 		if job.LastVariation > 0 {
+			w.choices = job.Choices
 			w.runVariations(job, yield)
 			return
 		}
@@ -74,6 +76,9 @@ func (w Worker) Run(ctx context.Context, job Job) iter.Seq[Answer] {
 		quota := Quota{}
 		for seed := job.First; ; seed++ {
 			isLast := seed-job.First+1 == job.Seeds
+			if isLast && job.Scenario == w.Name() {
+				w.choices = job.Choices
+			}
 			if isLast && job.IsReplay && job.Scenario == w.Name() {
 				w.replay(job, seed, yield)
 				return
@@ -277,7 +282,7 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 		Scenario: w.name, Seed: seed, ChoiceSalt: w.choiceSalt(), Date: date, Changes: changes, Without: w.without,
 		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress, PadsSnapshots: w.padsSnapshots,
 		Variation:     o.Variation,
-		Choices:       o.Choices,
+		Choices:       w.choices,
 		WatchChoice:   w.watchChoice,
 		Limits:        bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
 		ClientPrinted: w.clientPrinted,
