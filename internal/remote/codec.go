@@ -72,6 +72,9 @@ func (c *codec) frame(f *frame) {
 		c.ints(&id, (*int)(&f.Place.Point))
 		c.strings(&f.Place.Line, &f.Place.Function)
 		f.Place.ID = uint64(id)
+		salt := int(f.Place.Salt)
+		c.ints(&salt)
+		f.Place.Salt = uint64(salt)
 	}
 }
 
