@@ -393,7 +393,7 @@ func (q *inquiry) describeReloads(reloads []reload, written *entry) string {
 			"A server must apply the committed log again before it answers", l.server, l)
 	case 0 < l.index && l.index < written.index:
 		return because(". Then server %d %v, which is older. The trace does not show whether it was installed",
-			"Either this snapshot replaced a later state, or the service skipped or undid the write", l.server, l)
+			"A server must ignore such a snapshot, and its service must keep each committed write", l.server, l)
 	case q.write.Input.Value == "":
 		return because(". Then server %d %v",
 			"A snapshot must replace the state, and not be merged into it", l.server, l)

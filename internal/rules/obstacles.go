@@ -329,12 +329,7 @@ func (o *obstacles) findNotApplied() {
 		case o.applied(i) < highest && highest <= r.committed:
 			o.add("replica %d has sent or accepted the commit index %d, but applied entries only up to index %d",
 				i, r.committed, o.applied(i))
-			statement := o.vars[i].blameNotApplied(o.Now, o.applied(i), r.committed)
-			if statement.fact == "" {
-				o.add("either its own commit index has not followed, as it must even for a request without new " +
-					"entries (Figure 2, AppendEntries, step 5), or nothing applies the committed entries")
-			}
-			o.addBlame(statement)
+			o.addBlame(o.vars[i].blameNotApplied(o.Now, o.applied(i), r.committed))
 		}
 	}
 }
