@@ -36,7 +36,7 @@ type Plan struct {
 	// Processes is the number of workers that share the seeds of a scenario. 0 means the result of the function
 	// [Processes].
 	Processes int
-	// FailFast ends a scenario at its first failure.
+	// FailFast ends a scenario at its first failure, and does not measure how often its variations fail.
 	FailFast bool
 	// IsSingleScenario means that the user waits for only one scenario. The searches that explain its failures then
 	// take longer.

@@ -74,7 +74,7 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	if shown.Shrunk != nil {
 		text += "\n  shrunk:    " + s.reportShrunk(ctx, shown.Shrunk, filepath.Dir(r.Report))
 	}
-	if isInSummary := shrinks || replayed != ""; isInSummary {
+	if isInSummary := shrinks || replayed != ""; isInSummary && !s.plan.FailFast {
 		s.measureBriefly(ctx, r.Run, filepath.Dir(r.Report))
 	}
 	return text
