@@ -44,7 +44,10 @@ func goEnvFile(t *testing.T) string {
 
 // debugCommand returns the failure's replay line with -debug and further flags.
 func (f *failure) debugCommand(flags ...string) []string {
-	_, args, _ := strings.Cut(f.run.Replay, " replay ")
+	_, args, isShort := strings.Cut(f.run.Replay, " replay ")
+	if !isShort { // A grade prints the whole command, but saves its failures too.
+		args = fmt.Sprintf("%q", filepath.Dir(f.run.Report))
+	}
 	return []string{"sh", "-c", fmt.Sprintf("%q replay -debug %s %s", f.raftcheck, strings.Join(flags, " "), args)}
 }
 
