@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // allowTracing lets a process and its descendants attach to this one. With Yama, which Ubuntu enables, only ancestors
 // may do that by default. The permission survives an exec, but not a fork.
 func allowTracing(pid int) {
-	unix.Prctl(unix.PR_SET_PTRACER, uintptr(pid), 0, 0, 0) // fails without Yama, where it is not needed
+	const PR_SET_PTRACER = 0x59616d61
+	syscall.RawSyscall(syscall.SYS_PRCTL, PR_SET_PTRACER, uintptr(pid), 0) // fails without Yama, where it is not needed
 }
 
 // This is the other half of [Request.Traceable].
@@ -25,7 +25,7 @@ func init() {
 
 	owner, _ := strconv.Atoi(os.Args[ownerArg])
 	allowTracing(owner)
-	err := unix.Exec(os.Args[pathArg], os.Args[firstArg:], os.Environ())
+	err := syscall.Exec(os.Args[pathArg], os.Args[firstArg:], os.Environ())
 	fmt.Fprintf(os.Stderr, "raftcheck: start %s: %v\n", os.Args[pathArg], err)
 	os.Exit(1)
 }
@@ -45,12 +45,12 @@ func isWrapper(pid int) bool {
 }
 
 // sleep takes real time even in a synctest bubble.
-func sleep(d time.Duration) { unix.Poll(nil, int(d.Milliseconds())) }
+func sleep(d time.Duration) { syscall.Nanosleep(new(syscall.NsecToTimespec(d.Nanoseconds())), nil) }
 
 // hangUp connects to a Unix socket, if something listens there, and closes the connection.
 func hangUp(path string) {
-	if fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM, 0); err == nil {
-		unix.Connect(fd, &unix.SockaddrUnix{Name: path})
-		unix.Close(fd)
+	if fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0); err == nil {
+		syscall.Connect(fd, &syscall.SockaddrUnix{Name: path})
+		syscall.Close(fd)
 	}
 }
