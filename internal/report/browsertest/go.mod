@@ -13,6 +13,9 @@ require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
 	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
+	golang.org/x/sys v0.47.0 // indirect
 )
 
 replace github.com/raftcheck/raftcheck => ../../..
+
+tool github.com/raftcheck/raftcheck/cmd/raftcheck
