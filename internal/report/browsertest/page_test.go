@@ -162,11 +162,12 @@ func TestMomentOfFailure(t *testing.T) {
 // A history that is not linearizable is marked at the operations that
 // contradict each other.
 func TestContradiction(t *testing.T) {
-	f := staleRead(t)
+	f := cachedRead(t)
 	b := open(t, f)
 	b.openRun(0)
 	marked := get[[]int](b,
 		`[...new Set(raftcheck.current.boxes().filter(b => b.item.operation?.bad).map(b => b.item.operation.id))]`)
+	require.NotEmpty(t, marked)
 	require.ElementsMatch(t, f.Moment.Operations, marked)
 	require.NotEmpty(t, f.Failure.Path)
 	require.Len(t, f.Failure.Path, get[int](b, `document.querySelectorAll(".path li").length`))
