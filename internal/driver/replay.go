@@ -138,7 +138,7 @@ func firstDifference(first, second worker.Answer) string {
 
 const invisibleDifference = "the traces differ only in details that " + runfile.TraceName + " does not show"
 
-// compareTraces describes the first difference between two files trace.txt, or returns "" if there is none.
+// compareTraces describes the first difference between two trace.txt files, or returns "" if there is none.
 func compareTraces(labelA string, fileA []byte, labelB string, fileB []byte) string {
 	a, b := eventLines(fileA), eventLines(fileB)
 	for i := range min(len(a), len(b)) {
@@ -156,7 +156,7 @@ var sourceLine = regexp.MustCompile(`\.go:\d+$`)
 // eventLine matches the first line of an event in trace.txt, and captures its kind.
 var eventLine = regexp.MustCompile(`(?m)^ *\d+\.\d+s  (\S+).*`)
 
-// eventLines returns the events in a file trace.txt, and then "ended". Like the hash of a trace, it ignores what the
+// eventLines returns the events in a trace.txt file, and then "ended". Like the hash of a trace, it ignores what the
 // system printed.
 func eventLines(file []byte) (lines []string) {
 	for _, match := range eventLine.FindAllStringSubmatch(string(file), -1) {

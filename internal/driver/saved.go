@@ -20,7 +20,7 @@ import (
 // writeDir writes the files of a run. A failure also gets what raftcheck replay needs, and that becomes its replay
 // command. The report has more sections, if any are given.
 func (s *task) writeDir(dir string, r *run, more ...markdown.Section) error {
-	// Whoever reads a grade does not have this directory, and needs the full command.
+	// A student who reads a grade cannot access this directory, and needs the full command.
 	if r.Failure != nil && !s.plan.ResultsOnly {
 		r.Replay = s.reporter.Command(Replay{Dir: dir})
 		if code := s.plan.Origin.LocalCode; code != "" {
