@@ -131,11 +131,16 @@ func TestReportsOfNativePrograms(t *testing.T) {
 		require.Regexp(b, `^thread "worker" got signal 11 \(segmentation fault\)\n\tfollow_null `, b.exit(0).Crash)
 		require.Regexp(b, `^follow_null, from `, b.exit(0).Place)
 	})
-	run("a crash handler does not hide the function", func(b *bench) {
-		b.start(0, "crash-again")
-		b.net.Sleep(time.Second)
-		require.Regexp(b, `^follow_null, from `, b.exit(0).Place)
-	})
+	for command, function := range map[string]string{
+		"crash-again": "follow_null", "crash-then-abort": "follow_null",
+		"abort-again": "fail_check", "abort-after-recovery": "fail_check",
+	} {
+		run("a signal handler does not hide the function in "+command, func(b *bench) {
+			b.start(0, command)
+			b.net.Sleep(time.Second)
+			require.Regexp(b, "^"+function+", from ", b.exit(0).Place)
+		})
+	}
 	run("a hidden file does not excuse an earlier crash", func(b *bench) {
 		b.start(0, "crash-handler")
 		b.net.Sleep(time.Second)

@@ -39,6 +39,7 @@ func (t *thread) handleExec() {
 	}
 	t.tid = t.pid
 	t.clearChildTID = 0
+	t.crashSite = crashSite{}
 
 	if t.sup.tasks.busiest == t.process {
 		t.sup.tasks.busiest = nil // The new command line must be reported.

@@ -3,6 +3,7 @@
 package supervisor
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -124,7 +125,7 @@ func (t *thread) handleSignalStop(signal unix.Signal) unix.Signal {
 	}
 
 	if crashSignals.has(signal) {
-		t.recordCrashSignal(signal)
+		t.handleCrashSignal(signal)
 	}
 	return signal
 }
@@ -133,31 +134,45 @@ func (t *thread) handleSignalStop(signal unix.Signal) unix.Signal {
 // run, in a loop that keeps changing its handlers.
 func sysRtSigaction(*thread) result { return passThrough }
 
-// A trap is a signal that an instruction has caused, such as SIGSEGV.
-type trap struct {
+// A crashSite is where a thread was when it got one of the [crashSignals].
+type crashSite struct {
 	signal unix.Signal
 	frame  frame
+	trace  []byte // from frame, at that moment
 }
 
-// recordCrashSignal takes a stack trace if a signal is fatal, because this is the last moment at which it can be read.
-// A crash handler usually ends by raising its signal again, and the trace then begins at the original instruction.
-func (t *thread) recordCrashSignal(signal unix.Signal) {
+// handleCrashSignal records a stack trace if a signal is fatal, because this is the last moment at which it can be
+// read, and then waits for gdb. A crash handler usually ends by raising a signal, and the trace then begins at the
+// first one.
+func (t *thread) handleCrashSignal(signal unix.Signal) {
 	t.gotCrashSignal = true
-	origin := t.innermostFrame()
-	var info siginfo
-	ok := t.ptraceData(unix.PTRACE_GETSIGINFO, unsafe.Pointer(&info))
-	if ok && info.code > SI_USER {
-		origin.pc = t.regs.Rip // The instruction has not been executed.
-		t.lastTrap = trap{signal: signal, frame: origin}
-	} else if t.lastTrap.signal == signal {
-		origin = t.lastTrap.frame
+	isFromInstruction := t.stopCode() > SI_USER
+	if isFromInstruction || !t.isInCrashHandler(signal) {
+		origin := t.innermostFrame()
+		if isFromInstruction && signal != unix.SIGTRAP {
+			origin.pc = t.regs.Rip // The instruction has not been executed.
+		}
+		t.crashSite = crashSite{signal: signal, frame: origin, trace: t.stackTraceFrom(origin)}
 	}
 
 	state := t.readSignalState()
-	if isFatal := !state.caught.has(signal) && !state.ignored.has(signal); isFatal {
-		t.crash = fmt.Appendf(nil, "thread %q got signal %d (%v)\n%s", t.name, signal, signal, t.stackTraceFrom(origin))
+	isFatal := !state.caught.has(signal) && !state.ignored.has(signal)
+	if isFatal {
+		t.crash = fmt.Appendf(nil, "thread %q got signal %d (%v)\n%s", t.name, signal, signal, t.crashSite.trace)
+	}
+	if isFatal || isFromInstruction && t.gdb() != nil { // A handler may exit, as a sanitizer's does.
 		t.stopForGDB(signal, "")
 	}
+}
+
+// isInCrashHandler reports whether a thread that raises a signal is still handling its previous crash signal. A handler
+// may leave with longjmp, so the only evidence is that the return addresses of the interrupted calls are still there.
+func (t *thread) isInCrashHandler(raised unix.Signal) bool {
+	site := t.crashSite
+	if hasCallers := bytes.Count(site.trace, []byte("\n")) > 1; !hasCallers {
+		return site.signal == raised
+	}
+	return bytes.Equal(site.trace, t.stackTraceFrom(site.frame))
 }
 
 // isSignalFromHost reports whether the signal at which the thread has stopped was sent from outside of the machine's

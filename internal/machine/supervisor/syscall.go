@@ -103,7 +103,7 @@ func refusedQuietly(number int, name string, errno unix.Errno) syscallRow {
 	return refused(number, name, func(*thread) result { return fromErrno(errno) }, note)
 }
 
-// anyBit makes [syscallRow.onlyWithFlags] select the calls in which an argument is not zero.
+// anyBit makes [syscallRow.onlyWithFlags] select the calls in which the low 32 bits of an argument are not zero.
 const anyBit = math.MaxUint32
 
 // onlyWithFlags restricts the handler to calls in which an argument has one of the flags. That saves the ptrace stop

@@ -111,8 +111,8 @@ type thread struct {
 	spins int
 	// incidentalCalls counts the latest consecutive syscalls for which [thread.isIncidental] held.
 	incidentalCalls int
-	// lastTrap is the latest of the [crashSignals] that an instruction has caused, or the zero value.
-	lastTrap trap
+	// crashSite is that of the latest crash signal which no crash handler has raised, or the zero value.
+	crashSite crashSite
 }
 
 // The program's IDs are in this range. The lower ones are left to the supervisor's own threads.

@@ -1,6 +1,7 @@
 // This program does what only has a defined result under the supervisor. Its first argument says what.
 #include "probe.h"
 #include <netinet/udp.h>
+#include <setjmp.h>
 
 static char **args;
 static char page[4096] __attribute__((aligned(4096)));
@@ -44,6 +45,11 @@ static void name(const char *name) { pthread_setname_np(pthread_self(), name); }
 static void await_nothing() { read(eventfd(0, 0), text, 8); }
 static void read_proc(int signal) { open("/proc/interrupts", O_RDONLY); }
 static void raise_again(int number) { signal(number, SIG_DFL), raise(number); }
+static void give_up(int number) { abort(); }
+static void give_up_again(int number) { signal(number, SIG_DFL), abort(); }
+static void fail_check() { abort(); }
+static sigjmp_buf recovery;
+static void recover(int number) { siglongjmp(recovery, 1); }
 static void follow_null() { *(volatile int *)0 = 1; }
 
 // spin waits for another thread without a call that stops.
@@ -155,5 +161,8 @@ int main(int count, char **given) {
 	ON("stuck") pthread_setname_np(THREAD(await_nothing()), "reader"), CHILD(setsid(); pause()), wait(0);
 	ON("crash-handler") signal(SIGABRT, read_proc), abort();
 	ON("crash-again") signal(SIGSEGV, raise_again), follow_null();
+	ON("crash-then-abort") signal(SIGSEGV, give_up), follow_null();
+	ON("abort-again") signal(SIGABRT, give_up_again), fail_check();
+	ON("abort-after-recovery") signal(SIGSEGV, recover), sigsetjmp(recovery, 1) ? fail_check() : follow_null();
 	ON("crash") THREAD(name("worker"); follow_null()), pause();
 }
