@@ -142,8 +142,7 @@ const (
 	// handled the write. The second copy appeared only after that link was restored.
 	FactDuplicateInPartition FactKind = "duplicate-in-partition"
 	// FactDuplicateAfterDisconnect is a put or delete that took effect a second time after connections between the
-	// servers were reset, or another server stopped, while the write was pending. The second execution must explain
-	// all results for the key.
+	// servers were reset while the write was pending. The second execution must explain all results for the key.
 	FactDuplicateAfterDisconnect FactKind = "duplicate-after-disconnect"
 )
 

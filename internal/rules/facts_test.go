@@ -351,6 +351,9 @@ func TestDuplicateAfterDisconnect(t *testing.T) {
 		for i := range history {
 			history[i].ID = i + 1
 		}
+		for server := range r.Replicas {
+			r.Trace.Add(trace.Event{Kind: trace.Booted, From: server})
+		}
 		for _, e := range faults {
 			r.Trace.Add(e)
 		}
@@ -367,7 +370,8 @@ func TestDuplicateAfterDisconnect(t *testing.T) {
 	inTime := reset(forwarder, 15)
 	require.True(t, holds(duplicate, inTime))
 	require.True(t, holds(duplicate, reset(peer, 15)))
-	require.True(t, holds(duplicate, kill(peer, 15)))
+	require.False(t, holds(duplicate, kill(peer, 15)), "the peer may have lost the other write")
+	require.False(t, holds(duplicate, kill(peer, 3), reset(peer, 15)), "the peer had no connections")
 	require.False(t, holds(duplicate), "no fault")
 	require.False(t, holds(duplicate, reset(forwarder, 3), kill(peer, 21)), "no fault during the write")
 
@@ -392,7 +396,6 @@ func TestDuplicateAfterDisconnect(t *testing.T) {
 	timedOut := overwritten(pending, get("a", 30))
 	cut := trace.Event{At: 3 * time.Second, Kind: trace.LinkChanged, From: peer, To: forwarder, Text: trace.LinkCut}
 	require.True(t, holds(timedOut, cut, inTime))
-	require.True(t, holds(timedOut, cut, kill(peer, 15)))
 	require.False(t, holds(timedOut, inTime), "the write may have ended long before")
 	require.False(t, holds(timedOut, cut, kill(forwarder, 12), inTime), "its server has forgotten it")
 }

@@ -142,8 +142,8 @@ func (v *failureTrace) disconnectDuring(write checker.Operation) (at time.Durati
 			break
 		}
 		for peer := range v.Replicas {
-			isLost := closesConnections(e, peer) || closesConnections(e, write.Replica)
-			if peer != write.Replica && isLost && isPending(peer, e.At) {
+			isLost := isReset(e, peer) || isReset(e, write.Replica)
+			if peer != write.Replica && isLost && isPending(peer, e.At) && v.StatusAt(e.At)[peer].Up {
 				return e.At, true
 			}
 		}
@@ -151,10 +151,10 @@ func (v *failureTrace) disconnectDuring(write checker.Operation) (at time.Durati
 	return 0, false
 }
 
-// closesConnections reports whether an event ends the connections between a server and its peers.
-func closesConnections(e trace.Event, server int) bool {
-	return e.Kind == trace.Halted && e.From == server ||
-		e.Kind == trace.Fault && e.Skip == FaultName(ResetFault, server)
+// isReset reports whether an event resets the connections between a server and its peers. A crash closes them too, but
+// a duplicate after a crash cannot be told from the loss of the write that came in between.
+func isReset(e trace.Event, server int) bool {
+	return e.Kind == trace.Fault && e.Skip == FaultName(ResetFault, server)
 }
 
 // isLinearizableWithRetry reports whether the history of a write's key is linearizable if the write was sent again at
