@@ -3,6 +3,7 @@ package validate
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
@@ -180,6 +181,9 @@ func (v *Validator) checkAvailableWithout(client *workload.Client, minority []in
 	if slices.ContainsFunc(minority, v.sim.Connected) {
 		return false
 	}
+	if hasAcceptedWrites := len(keys) > 0; hasAcceptedWrites {
+		v.writeWithoutQuorum(minority)
+	}
 	v.changeClientLinks(minority, (*labrpc.Link).Cut) // Otherwise a client could follow a redirect to the minority.
 
 	majority := slices.DeleteFunc(v.cluster.MemberIDs(), func(i int) bool { return slices.Contains(minority, i) })
@@ -196,6 +200,20 @@ func (v *Validator) checkAvailableWithout(client *workload.Client, minority []in
 
 	v.sim.Separate(nil)
 	return true
+}
+
+// writeWithoutQuorum writes a fresh key at each server of a minority that has just been disconnected. If one of them
+// acknowledges its write anyway, perhaps after a timeout, the final reads will miss it.
+func (v *Validator) writeWithoutQuorum(minority []int) {
+	var waits []func()
+	for _, server := range minority {
+		writer := v.workload.AddClient(workload.DefaultTimeout)
+		waits = append(waits, v.sim.InBackground(func() { writer.PutFreshKey(server) }))
+		v.sim.Sleep(time.Millisecond) // Each call needs its own instant.
+	}
+	for _, wait := range waits {
+		wait()
+	}
 }
 
 // changeClientLinks changes the links from the clients to some servers.
