@@ -107,6 +107,30 @@ var wrongServers = []variant{
 	{"restores a snapshot without its sessions", "Restarts", []edit{
 		{"examples/kv/kv.go", "s.state = restored", `$0; if $BUG { clear(s.state.Answers) }`},
 	}},
+	{"restores its sessions without their results", "Restarts", []edit{
+		{"examples/kv/kv.go", "s.state = restored", `$0
+			for client, last := range restored.Answers {
+				if $BUG && last.Op.Kind == "cas" { restored.Answers[client] = answer{Op: last.Op} }
+			}`},
+	}},
+	{"keeps its own sessions when it installs a snapshot", "Restarts", []edit{
+		{"examples/kv/kv.go", "if m.SnapshotValid {", `$0
+			if own := s.state.Answers; $BUG { defer func() { s.state.Answers = own }() };`},
+	}},
+	{"detects duplicates only before it appends them", "Restarts", []edit{
+		{"examples/kv/kv.go", "type Server struct {", "$0 proposed sync.Map;"},
+		{"examples/kv/kv.go", "if known && op.Number <= last.Op.Number", `$0 && !($BUG && op == last.Op)`},
+		{"examples/kv/kv.go", "index, _, isLeader := s.raft.Start(*op)", `
+			if term, leads := s.raft.GetState(); $BUG && leads {
+				_, isInFlight := s.proposed.LoadOrStore([2]any{term, *op}, true)
+				if last := s.state.Answers[op.Client]; isInFlight || last.Op == *op {
+					*reply = Reply{OK: last.Op == *op, Value: last.Value}
+					s.mu.Unlock()
+					return
+				}
+			}
+			$0`},
+	}},
 	{"forgets its sessions in each new term", "Restarts", []edit{
 		{"examples/kv/kv.go", "type Server struct {", "$0 term int;"},
 		{"examples/kv/kv.go", "s.state.Index = m.CommandIndex", `$0
@@ -180,6 +204,10 @@ func buildVariants(t *testing.T, variants ...variant) (withBug func(bug string) 
 			conn.Delete = func(ctx context.Context, key string) error {
 				_, err := send(ctx, http.MethodDelete, n.Host+"/keys/"+key, "")
 				return err
+			}
+			conn.CompareAndSet = func(ctx context.Context, key, old, value string) (bool, error) {
+				found, err := send(ctx, http.MethodPut, n.Host+"/keys/"+key+"?old="+old, value)
+				return found == old, err
 			}
 			conn.GetLocal = own.GetLocal
 			return conn, err

@@ -3,7 +3,9 @@ package validate
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
@@ -18,15 +20,14 @@ const commitsPerElection = 20
 
 // checkRetries checks [scenario.Retries].
 func (v *Validator) checkRetries(client *workload.Client) {
+	v.sim.ExpectGuarantee(scenario.Retries)
 	v.atForwarders(client, func(forwarder, other int) { v.overlapReads(client, forwarder, other) })
 
-	for _, kind := range []checker.Kind{checker.Put, checker.Delete} {
-		if !client.Has(kind) {
-			continue
-		}
+	// Each kind has its own round, because a server may forward only one write at a time.
+	for _, kind := range kindsOfWrites(client) {
 		v.atForwarders(client, func(forwarder, other int) {
-			mayRetry := v.loseReply(client, kind, forwarder, other, nil)
-			if mayRetry {
+			writes := v.loseReplies(client, []checker.Kind{kind}, forwarder, other, nil)
+			if len(writes) > 0 {
 				v.sim.CountGuarantee(scenario.Retries)
 			}
 		})
@@ -35,34 +36,62 @@ func (v *Validator) checkRetries(client *workload.Client) {
 
 // checkDurableRetries checks [scenario.DurableRetries].
 func (v *Validator) checkDurableRetries(client *workload.Client) {
+	v.sim.ExpectGuarantee(scenario.DurableRetries)
 	if v.cluster.Program.DynamicQuorum { // The peers may be the whole quorum by then, and need an operator to restart.
 		return
 	}
 	v.workload.PauseClients()
 	defer v.workload.ResumeClients()
 
+	// Restarts are expensive, so all kinds share a round.
 	v.atForwarders(client, func(forwarder, other int) {
-		restart := func() { v.restartFromSnapshots(client, forwarder, other) }
-		mayRetry := v.loseReply(client, checker.Put, forwarder, other, restart)
-		if mayRetry {
-			v.sim.CountGuarantee(scenario.DurableRetries)
+		var slow []int
+		restart := func() { slow = v.restartPeers(client, forwarder, other) }
+		writes := v.loseReplies(client, kindsOfWrites(client), forwarder, other, restart)
+		for _, server := range slow {
+			v.faults.SlowSyncs(server, 0)
+		}
+		v.awaitRecovery(client)
+
+		// A later snapshot would repair a copy that has executed a write twice.
+		for _, w := range writes {
+			if w.isAcknowledged { // Otherwise the forwarder may have given up before its peers were back.
+				v.sim.CountGuarantee(scenario.DurableRetries)
+				v.readBack(client, []keyRead{{key: w.input.Key, getAt: []int{other}, compareAt: v.cluster.MemberIDs()}})
+			}
 		}
 	})
 }
 
-// restartFromSnapshots gives the forwarder's peers some writes, so that they may take a snapshot, and restarts them.
-func (v *Validator) restartFromSnapshots(client *workload.Client, forwarder, other int) {
+// kindsOfWrites returns the kinds that a client has, and whose repetition the probes can reveal.
+func kindsOfWrites(client *workload.Client) []checker.Kind {
+	kinds := []checker.Kind{checker.Put, checker.Delete, checker.CompareAndSet}
+	return slices.DeleteFunc(kinds, func(kind checker.Kind) bool { return !client.Has(kind) })
+}
+
+// restartPeers restarts the forwarder's peers. Usually they get some writes first, so that they may take a snapshot.
+// Otherwise it makes their disks slow and returns them, so that a retry may reach a leader that has not applied its
+// log.
+func (v *Validator) restartPeers(client *workload.Client, forwarder, other int) (slow []int) {
 	peers := v.membersExcept(forwarder)
 	for _, peer := range peers { // Otherwise the forwarder's elections would interrupt the writes.
 		v.sim.HoldLink(forwarder, peer)
 	}
-	v.fillLog(client, other)
+	if keepsLog := v.sim.Rand.IntN(3) == 0; keepsLog {
+		slow = peers
+	} else {
+		v.fillLog(client, other)
+	}
+	for _, peer := range slow {
+		v.faults.SlowSyncs(peer, v.cluster.Election/commitsPerElection)
+	}
 
 	for _, peer := range peers {
 		v.faults.Kill(peer)
 		v.sim.ReleaseLink(forwarder, peer)
 	}
 	v.sim.RestartAll()
+	return slow
 }
 
 // fillLog writes at a server for a short time, during which a forwarder is unlikely to give up.
@@ -112,50 +141,89 @@ func (v *Validator) holdReplies(server int) (release func()) {
 	}
 }
 
-// loseReply writes at a server that does not hear its peers, and reads and overwrites the result at another. Then
-// it resets the first server's connections, so that it may forward the write again. The final reads include the key.
-// If the overwritten write is still pending, the optional fault beforeRetry precedes the reset.
-func (v *Validator) loseReply(
-	client *workload.Client, kind checker.Kind, forwarder, other int, beforeRetry func(),
-) (mayRetry bool) {
+// A forwardedWrite is a write with a key and a client of its own.
+type forwardedWrite struct {
+	writer         *workload.Client
+	input          checker.Input
+	hasReturned    atomic.Bool
+	isAcknowledged bool // valid once hasReturned is set
+}
+
+// prepareWrites gives each write's key a value to delete or compare. That also opens the forwarder's connections, which
+// must exist before their replies are held. It leaves out a write if this fails.
+func (v *Validator) prepareWrites(kinds []checker.Kind, forwarder int, timeout time.Duration) []*forwardedWrite {
+	var writes []*forwardedWrite
+	for _, kind := range kinds {
+		writer := v.workload.AddClient(timeout)
+		first := writer.Make(checker.Put, fmt.Sprint("retried-", writer.ID))
+		if _, ok := writer.DoAt(forwarder, first); !ok {
+			continue
+		}
+
+		input := writer.Make(kind, first.Key)
+		if kind == checker.CompareAndSet {
+			input.Expect = first.Value
+		}
+		writes = append(writes, &forwardedWrite{writer: writer, input: input})
+	}
+	return writes
+}
+
+// loseReplies writes at a server that does not hear its peers, and reads and overwrites the results at another. Then it
+// resets the first server's connections, so that it may forward the writes again. If an overwritten write is still
+// pending, the optional fault beforeRetry precedes the reset. The result has those that were pending at the reset.
+func (v *Validator) loseReplies(
+	client *workload.Client, kinds []checker.Kind, forwarder, other int, beforeRetry func(),
+) []*forwardedWrite {
 	timeout := v.cluster.Election
 	if beforeRetry != nil {
 		timeout = v.cluster.RecoveryTime()
 	}
-	writer := v.workload.AddClient(timeout)
-	key := fmt.Sprint("retried-", writer.ID)
-	// The connections must exist before their replies are held, and a delete needs a value to remove.
-	_, exists := writer.DoAt(forwarder, writer.Make(checker.Put, key))
-	write := writer.Make(kind, key)
+	writes := v.prepareWrites(kinds, forwarder, timeout)
 
 	release := v.holdReplies(forwarder)
-	var hasReturned atomic.Bool
-	wait := v.sim.InBackground(func() {
-		writer.DoAt(forwarder, write)
-		hasReturned.Store(true)
-	})
-
-	isVisible := false
-	deadline := v.sim.Now() + v.cluster.Election/2
-	for exists && !isVisible && !hasReturned.Load() && v.sim.Now() < deadline {
-		client.Sleep(v.cluster.Election / commitsPerElection)
-		seen, ok := v.workload.ShortTimeoutClient().GetFrom(other, key)
-		isVisible = ok && seen.Value == write.Value
+	var waits []func()
+	for _, w := range writes {
+		wait := v.sim.InBackground(func() {
+			_, w.isAcknowledged = w.writer.DoAt(forwarder, w.input)
+			w.hasReturned.Store(true)
+		})
+		waits = append(waits, wait)
+		client.Sleep(time.Millisecond) // Each call needs its own instant.
 	}
 
-	isOverwritten := false
-	if isVisible {
-		_, isOverwritten = client.DoAt(other, client.Make(checker.Put, key))
-	}
-	if beforeRetry != nil && isOverwritten && !hasReturned.Load() {
+	hasReturned := func(w *forwardedWrite) bool { return w.hasReturned.Load() }
+	pending := slices.DeleteFunc(v.overwrite(client, writes, other), hasReturned)
+	if beforeRetry != nil && len(pending) > 0 {
 		beforeRetry()
 	}
 
 	v.faults.ResetPeerConnections(forwarder)
-	wasPending := !hasReturned.Load()
+	pending = slices.DeleteFunc(pending, hasReturned)
 	release()
-	wait()
-	return isOverwritten && wasPending
+	for _, wait := range waits {
+		wait()
+	}
+	return pending
+}
+
+// overwrite waits until some of the writes are visible at a server, and returns those that it has then overwritten.
+func (v *Validator) overwrite(client *workload.Client, writes []*forwardedWrite, server int) (done []*forwardedWrite) {
+	isPending := func(w *forwardedWrite) bool { return !w.hasReturned.Load() }
+	deadline := v.sim.Now() + v.cluster.Election/2
+	for len(done) == 0 && slices.ContainsFunc(writes, isPending) && v.sim.Now() < deadline {
+		client.Sleep(v.cluster.Election / commitsPerElection)
+		for _, w := range writes {
+			seen, ok := v.workload.ShortTimeoutClient().GetFrom(server, w.input.Key)
+			if !ok || seen.Value != w.input.Value {
+				continue
+			}
+			if _, ok := client.DoAt(server, client.Make(checker.Put, w.input.Key)); ok {
+				done = append(done, w)
+			}
+		}
+	}
+	return done
 }
 
 // overlapReads starts two reads at a server that does not hear its peers, and writes the key at another server in
