@@ -152,7 +152,7 @@ func (v *failureTrace) disconnectDuring(write checker.Operation) (at time.Durati
 }
 
 // isReset reports whether an event resets the connections between a server and its peers. A crash closes them too, but
-// a duplicate after a crash cannot be told from the loss of the write that came in between.
+// a duplicate after a crash looks like the loss of the write that came in between.
 func isReset(e trace.Event, server int) bool {
 	return e.Kind == trace.Fault && e.Skip == FaultName(ResetFault, server)
 }

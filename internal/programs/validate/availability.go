@@ -181,7 +181,9 @@ func (v *Validator) checkAvailableWithout(client *workload.Client, minority []in
 	if slices.ContainsFunc(minority, v.sim.Connected) {
 		return false
 	}
-	if hasAcceptedWrites := len(keys) > 0; hasAcceptedWrites {
+	// The writes delay the stale read below, which may let a lease expire. So only half of the probes have them.
+	acceptsPuts := len(keys) > 0 && client.Has(checker.Put)
+	if acceptsPuts && v.sim.Rand.IntN(2) == 0 {
 		v.writeWithoutQuorum(minority)
 	}
 	v.changeClientLinks(minority, (*labrpc.Link).Cut) // Otherwise a client could follow a redirect to the minority.

@@ -49,15 +49,16 @@ func (v *Validator) checkDurableRetries(client *workload.Client) {
 		restart := func() { slow = v.restartPeers(client, forwarder, other) }
 		writes := v.loseReplies(client, kindsOfWrites(client), forwarder, other, restart)
 		for _, server := range slow {
-			v.faults.SlowSyncs(server, 0)
+			v.cluster.Servers[server].Machine.SetSyncTime(0)
 		}
 		v.awaitRecovery(client)
 
 		// A later snapshot would repair a copy that has executed a write twice.
+		intact := v.cluster.IntactIDs()
 		for _, w := range writes {
 			if w.isAcknowledged { // Otherwise the forwarder may have given up before its peers were back.
 				v.sim.CountGuarantee(scenario.DurableRetries)
-				v.readBack(client, []keyRead{{key: w.input.Key, getAt: []int{other}, compareAt: v.cluster.MemberIDs()}})
+				v.readBack(client, []keyRead{{key: w.input.Key, getAt: intact[:1], compareAt: intact}})
 			}
 		}
 	})
@@ -82,6 +83,8 @@ func (v *Validator) restartPeers(client *workload.Client, forwarder, other int) 
 	} else {
 		v.fillLog(client, other)
 	}
+	// If the restart loses the end of the log, this key keeps that from being excused as a duplicate.
+	client.PutFreshKey(other)
 	for _, peer := range slow {
 		v.faults.SlowSyncs(peer, v.cluster.Election/commitsPerElection)
 	}
@@ -209,11 +212,11 @@ func (v *Validator) loseReplies(
 
 // overwrite waits until some of the writes are visible at a server, and returns those that it has then overwritten.
 func (v *Validator) overwrite(client *workload.Client, writes []*forwardedWrite, server int) (done []*forwardedWrite) {
-	isPending := func(w *forwardedWrite) bool { return !w.hasReturned.Load() }
-	deadline := v.sim.Now() + v.cluster.Election/2
-	for len(done) == 0 && slices.ContainsFunc(writes, isPending) && v.sim.Now() < deadline {
-		client.Sleep(v.cluster.Election / commitsPerElection)
+	overwriteVisible := func() {
 		for _, w := range writes {
+			if slices.Contains(done, w) {
+				continue
+			}
 			seen, ok := v.workload.ShortTimeoutClient().GetFrom(server, w.input.Key)
 			if !ok || seen.Value != w.input.Value {
 				continue
@@ -222,6 +225,16 @@ func (v *Validator) overwrite(client *workload.Client, writes []*forwardedWrite,
 				done = append(done, w)
 			}
 		}
+	}
+
+	isPending := func(w *forwardedWrite) bool { return !w.hasReturned.Load() }
+	deadline := v.sim.Now() + v.cluster.Election/2
+	for len(done) == 0 && slices.ContainsFunc(writes, isPending) && v.sim.Now() < deadline {
+		client.Sleep(v.cluster.Election / commitsPerElection)
+		overwriteVisible()
+	}
+	if len(done) > 0 { // The writes may have committed in the middle of the last pass.
+		overwriteVisible()
 	}
 	return done
 }
