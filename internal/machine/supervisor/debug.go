@@ -23,6 +23,9 @@ import (
 
 const opcodeINT3 = 0xcc
 
+// maxEqualStops is how often gdb may stop a thread in the same state before the thread counts as spinning.
+const maxEqualStops = 20
+
 // A debugState is the supervisor's part of a debugging session.
 type debugState struct {
 	// dir is a path of [Config.DebugDir] that stays valid under the machine's root directory.
@@ -126,20 +129,31 @@ func (t *thread) runToStop(request uintptr, signal unix.Signal) unix.WaitStatus 
 		t.stopForGDB(unix.SIGINT, "")
 	}
 
-	for runsProgram && t.gdb() != nil {
+	stops := map[unix.PtraceRegs]int{}
+	for runsProgram && t.gdb() != nil && !t.watch.ignoresGDB {
 		status, wasForGDB := t.runWithBreakpoints(request, signal)
 		if !wasForGDB {
 			return status
 		}
 
 		// The watchdog starts over, because it has missed some steps.
-		t.watch = watchState{}
+		state := t.currentFingerprint()
+		stops[state]++
+		t.watch = watchState{ignoresGDB: stops[state] > maxEqualStops}
 		request = unix.PTRACE_CONT
 		signal = noSignal
 	}
 
 	t.ptraceResume(request, signal)
 	return t.waitForStop()
+}
+
+// currentFingerprint is like [thread.fingerprint] for a stop at which t.regs still describes the latest syscall.
+func (t *thread) currentFingerprint() unix.PtraceRegs {
+	saved := t.regs
+	defer func() { t.regs = saved }()
+	unix.PtraceGetRegs(t.tid, &t.regs)
+	return t.fingerprint()
 }
 
 // runWithBreakpoints runs a thread of the debugged process to its next stop. It handles a breakpoint, and the end of a

@@ -108,7 +108,9 @@ func (g *gdbSession) send(data string) {
 
 // gdbSignal returns gdb's number for a signal. Most signals that end a process have the same number as in Linux.
 func gdbSignal(signal unix.Signal) int {
-	differing := map[unix.Signal]int{unix.SIGBUS: 10, unix.SIGSYS: 12, unix.SIGUSR1: 30, unix.SIGUSR2: 31}
+	differing := map[unix.Signal]int{
+		unix.SIGBUS: 10, unix.SIGSYS: 12, unix.SIGIO: 23, unix.SIGUSR1: 30, unix.SIGUSR2: 31, unix.SIGPWR: 32,
+	}
 	if number, ok := differing[signal]; ok {
 		return number
 	}
@@ -186,6 +188,9 @@ func (g *gdbSession) answer(packet string) string {
 		return gdbError
 
 	case matches(packet, "Z0,%x", &addr):
+		if isMapped := len(g.selected.readBytes(addr, 1)) > 0; !isMapped {
+			return gdbError
+		}
 		g.breakpoints[addr] = true
 		return gdbOK
 	case matches(packet, "z0,%x", &addr):

@@ -74,6 +74,10 @@ type watchState struct {
 	// isRestarting says that SIGSTOP has interrupted a syscall that was already handled. The kernel restarts the
 	// syscall, which causes a second seccomp stop that must be ignored.
 	isRestarting bool
+
+	// ignoresGDB says that gdb has been stepping through a spin loop. The thread now runs without steps and
+	// breakpoints, so that the watchdog can pause it.
+	ignoresGDB bool
 }
 
 func (w *watchState) isSingleStepping() bool { return w.history != nil }

@@ -177,8 +177,10 @@ func debugNativeCrash(t *testing.T, raftcheck string) {
 	core := execute(t, dir, "gdb", "-batch", "-ex", "backtrace", "-ex", "print requests", "server", "core")
 	require.Regexp(t, `(?s)#0 .*`+line+`.*\$1 = 3\n`, core.output)
 
-	// A power failure ends the process under the debugger.
-	output = f.debug(t, "gdb", []string{"-at=0s"}, "break serve", "continue", "print restarted", "delete", "continue")
+	// Stepping over a spin loop lets the other thread run. Later, a power failure ends the process under the debugger.
+	output = f.debug(t, "gdb", []string{"-at=0s"},
+		"tbreak await_ticker", "continue", "print ticking", "next", "next", "print ticking", "continue")
 	require.Contains(t, output, "$1 = false\n")
+	require.Contains(t, output, "$2 = true\n")
 	require.Contains(t, output, "The process of server 0 ended at ")
 }

@@ -17,6 +17,11 @@ struct Snapshot {
 static std::map<std::string, std::string> values;
 static bool restarted;
 static int requests;
+static volatile bool ticking;
+
+static void await_ticker() {
+	while (!ticking) {}
+}
 
 static int index_of(const Snapshot *snapshot) {
 	return snapshot->index; // crashes
@@ -55,12 +60,15 @@ static void serve(int client) {
 int main() {
 	restarted = mkdir("data/started", 0777) != 0;
 	sync();
+	int listener = socket(AF_INET, SOCK_STREAM, 0);
 	std::thread ticker([] {
+		usleep(10);
+		ticking = true;
 		for (;;) usleep(10000);
 	});
+	await_ticker();
 
 	sockaddr_in address = {AF_INET, htons(80)};
-	int listener = socket(AF_INET, SOCK_STREAM, 0);
 	if (bind(listener, (sockaddr *)&address, sizeof address) || listen(listener, 16)) return 1;
 	for (;;) std::thread(serve, accept(listener, nullptr, nullptr)).join();
 }
