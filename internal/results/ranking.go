@@ -69,7 +69,7 @@ func (r Run) rerunOutcome() rerunOutcome {
 // not the cause if another run of its group fails without a crash.
 func (r Run) needsCrash() bool {
 	needs := r.Failure.Needs
-	isCrash := func(f rules.Fault) bool { return f.Kind == "crash" || f.Kind == "crash-point" }
+	isCrash := func(f rules.Fault) bool { return f.Kind == rules.CrashFault || f.Kind == rules.CrashPointFault }
 	return needs != nil && slices.ContainsFunc(needs.Faults, isCrash)
 }
 

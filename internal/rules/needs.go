@@ -21,8 +21,12 @@ type Fault struct {
 	Duplicates bool `json:",omitempty"`
 }
 
-// ResetFault is the [Fault.Kind] that resets the TCP connections of a server.
-const ResetFault = "reset"
+// These are the values of [Fault.Kind] on which decisions depend.
+const (
+	CrashFault      = "crash"       // crashes nodes at once
+	CrashPointFault = "crash-point" // crashes a node at a later write to its disk
+	ResetFault      = "reset"       // resets the TCP connections of a server
+)
 
 // FaultName returns the name that identifies a fault in the trace and in a change, such as "crash [1]".
 func FaultName(kind string, nodes ...int) string {

@@ -111,7 +111,7 @@ func (s *Sim) Crash(nodes ...int) {
 // caller must have an instant of its own.
 func (s *Sim) CrashNow(nodes ...int) {
 	s.mustPersist("CrashNow")
-	s.injectNow(fault{kind: "crash", nodes: nodes, text: fmt.Sprintf("crash %v", nodes)}, func() {
+	s.injectNow(fault{kind: rules.CrashFault, nodes: nodes, text: fmt.Sprintf("crash %v", nodes)}, func() {
 		for _, i := range nodes {
 			if in := s.nodes[i].running(); in != nil { // the node has not reached a crash point meanwhile
 				in.Crash()
@@ -260,7 +260,7 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	}
 
 	text := fmt.Sprintf("replica %d will crash just %s its save number %d from now", node, when, k)
-	s.injectNow(fault{kind: "crash-point", nodes: []int{node}, text: text}, func() {
+	s.injectNow(fault{kind: rules.CrashPointFault, nodes: []int{node}, text: text}, func() {
 		s.nodes[node].storage.setCrashPoint(k, before, func() {
 			crashed := in.Crash()
 			if crashed {

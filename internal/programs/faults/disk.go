@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -11,7 +12,7 @@ import (
 // from now, counting from 1. A restart removes the crash point.
 func (f *Injector) CrashAtWrite(server, k int) {
 	text := fmt.Sprintf("server %d will lose power just before its write number %d from now", server, k)
-	f.injectIfUp(server, "crash-point", text, func(*sim.Instance) {
+	f.injectIfUp(server, rules.CrashPointFault, text, func(*sim.Instance) {
 		f.cluster.Servers[server].SetCrashPoint(k)
 	})
 }
