@@ -3,6 +3,7 @@ package bubble
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -69,6 +70,9 @@ func (s Site) Line() string {
 func (s Site) String() string {
 	var named []string
 	all := s.frames()
+	if len(all) > 1 && strings.HasPrefix(all[0].function, all[1].function+".") { // a literal within its caller
+		all = slices.Delete(all, 1, 2)
+	}
 	for _, f := range all[:min(2, len(all))] {
 		named = append(named, fmt.Sprintf("%s in %s", path.Base(f.position), f.name()))
 	}

@@ -183,7 +183,7 @@ func TestUnappliedEntries(t *testing.T) {
 		require.Equal(t, rules.CatchUpLiveness, a.Failure.Property)
 		return strings.Join(a.Failure.Facts(), "\n")
 	}
-	require.Regexp(t, `\nreplica 1 has sent or accepted the commit index \d, but applied entries only up to index 1\n`,
+	require.Regexp(t, `\nreplica 1 has applied entries only up to index 1, although .* index \d is committed\n`,
 		facts(0, func(c *Cluster) { c.Commit(2); c.Commit(3) }))
 	require.Regexp(t, `\nreplica 1 has received a snapshot up to index \d+, but has not sent it to its service\n`,
 		facts(5, func(c *Cluster) {

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
@@ -100,6 +101,9 @@ func (p *Progress) announce(run Run) {
 	if len(p.signatures) == 1 {
 		if run.Report != "" && !filepath.IsAbs(run.Report) {
 			run.Report = filepath.Join(p.dir, run.Report)
+		}
+		if f := run.Failure; len(f.Causes) == 0 && f.Property.Class() == rules.Safety && f.Property != rules.Claim {
+			fmt.Fprintf(&text, "     %s\n", f.Property.Claim()) // The name alone may not say what is wrong.
 		}
 		writeDetails(&text, Group{Runs: []Run{run}}, factLines)
 	}

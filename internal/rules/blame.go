@@ -99,9 +99,15 @@ func (c *Checker) blameMessage(invalid *InvalidMessage, s sentMessage) blame {
 		return c.blameLeader(s.from, s.Term, at)
 	case AcknowledgedEntries, ElectionRestriction:
 		shorter := c.models[s.from].replicas[s.from].shorterAck.event
-		return firstOf(m.blameTruncation(since), m.blameSnapshot(shorter), m.blameCrash(Log, since))
+		b := firstOf(m.blameTruncation(since), m.blameSnapshot(shorter), m.blameCrash(Log, since))
+		if invalid.Rule == ElectionRestriction && len(invalid.Facts) == 1 { // Nothing suggests that it lost entries.
+			return firstOf(b, m.pointToHandler(s))
+		}
+		return b
+	case ConsistencyCheck:
+		return m.pointToHandler(s)
 	case PersistBeforeReply:
-		return m.blameUnsaved(s)
+		return firstOf(m.blameUnsaved(s), c.blameNotAppended(s), m.pointToHandler(s))
 	case CommitQuorum:
 		return c.blameCommit(s)
 	}
@@ -124,6 +130,8 @@ func (c *Checker) blameViolation(v *Violation) blame {
 			return before
 		}
 		return firstOf(b, before)
+	case FollowerAtStart:
+		return m.blameRoleAtStart()
 	case ApplyOrder:
 		return firstOf(m.blameRepetition(LastApplied, last), m.blameRepetition(CommitIndex, last))
 	case StateMachineSafety:
@@ -145,8 +153,14 @@ func (c *Checker) blameWrongEntries(v *Violation) (b blame) {
 	for _, f := range v.Facts {
 		b = firstOf(b, c.variables.instances[f.Replica].blameFirstCommit(f.Index))
 	}
-	for _, m := range c.variables.instances {
+	for _, f := range v.Facts {
+		m := c.variables.instances[f.Replica]
 		b = firstOf(b, m.blameDuplication(), m.blameTruncation(0))
+	}
+	for replica, m := range c.variables.instances { // Nothing links these to the violation, so they name no line.
+		if other := firstOf(m.blameDuplication(), m.blameTruncation(0)); other.fact != "" {
+			b = firstOf(b, blame{fact: fmt.Sprintf("on replica %d, %s", replica, other.fact)})
+		}
 	}
 	return b
 }
@@ -162,7 +176,7 @@ func (m *instanceVars) blameDuplication() blame {
 
 // blameOverwrite names the assignment that replaced an entry of the log since a time.
 func (m *instanceVars) blameOverwrite(since time.Duration) blame {
-	if a := m.overwrite; a != nil && a.at >= since {
+	if a := m.overwrite; a != nil && a.at >= since && !a.mayCompact() {
 		return blameFor(a, "changed an entry of the log. A leader may only append")
 	}
 	return blame{}
@@ -190,7 +204,12 @@ var variableNouns = map[Variable]string{
 
 // blameTerm explains why a replica has a lower term than at an earlier time.
 func (m *instanceVars) blameTerm(since, until time.Duration) blame {
-	return firstOf(m.blameDecrease(CurrentTerm, since, until), m.blameCrash(CurrentTerm, since))
+	for instance := m; instance != nil; instance = instance.earlier {
+		if b := instance.blameDecrease(CurrentTerm, since, until); b.fact != "" {
+			return b
+		}
+	}
+	return m.blameCrash(CurrentTerm, since)
 }
 
 // blameDecrease finds the assignment that decreased a variable which may only increase.
@@ -225,6 +244,8 @@ func (m *instanceVars) blameCrash(v Variable, since time.Duration) blame {
 	case a.saves == before.crash.Saves:
 		return blameForNoSave(a, v, "its crash")
 	case v != CurrentTerm: // Unlike the term, the vote and the log may legitimately have changed back.
+		return blame{}
+	case before != m.earlier: // An instance in between may have restored the term, and then saved another one.
 		return blame{}
 	}
 	return blame{fact: fmt.Sprintf("the replica persisted after its %s had changed, but did not have this %[1]s after "+
@@ -317,6 +338,19 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 	return blame{}
 }
 
+// blameRoleAtStart names the assignment that gave a restarted replica the role which it had at its crash.
+func (m *instanceVars) blameRoleAtStart() blame {
+	role := m.of(Role)
+	if role == nil || role.latest.at != m.bootedAt || m.earlier == nil {
+		return blame{}
+	}
+	if before := m.earlier.of(Role); before == nil || before.latest.value != role.latest.value {
+		return blame{}
+	}
+	return pointTo(&role.latest, "gave it the role that it had before its crash. The role is not persistent state: "+
+		"a replica must start as a follower (§5.2)")
+}
+
 // blameTruncation names the assignment that removed acknowledged entries.
 func (m *instanceVars) blameTruncation(since time.Duration) blame {
 	for ; m != nil; m = m.earlier {
@@ -337,10 +371,16 @@ func (m *instanceVars) hasKeptLog(since time.Duration) bool {
 
 // blameSnapshot names the assignment that shortened the log when a snapshot arrived. reply may be nil.
 func (m *instanceVars) blameSnapshot(reply *trace.Event) blame {
-	if a := m.shortened; a != nil && reply != nil && a.at == reply.At {
-		return blameFor(a, "shortened the log when a snapshot arrived")
+	const placeholders = 1 // Many logs begin with an entry that stands for the snapshot.
+	a := m.shortened
+	if a == nil || reply == nil || a.at != reply.At {
+		return blame{}
 	}
-	return blame{}
+	if final := m.of(Log).lastChange(a.at, nil); final == nil || final.value > placeholders {
+		return pointTo(a, "shortened the log when a snapshot arrived") // perhaps only by what the snapshot covers
+	}
+	return blameFor(a, "emptied the log when a snapshot arrived that ends before the acknowledged entry. Snapshots "+
+		"can arrive late, so a follower must ignore an old one, or keep the entries after it (Figure 13, step 6)")
 }
 
 // blameUnsaved names the assignment that a message relies on, and that no save has followed.
@@ -357,6 +397,27 @@ func (m *instanceVars) blameUnsaved(s sentMessage) blame {
 		return blame{}
 	}
 	return blameForNoSave(a, v, "it sent this message")
+}
+
+// notAppended is the bug of a follower that acknowledges entries without adding them to its log.
+const notAppended = "Entries Not Appended"
+
+// blameNotAppended says if a follower has not touched its log since its last save, which came before the entries that
+// it acknowledges. That means something only if other appends of followers were recorded.
+func (c *Checker) blameNotAppended(s sentMessage) blame {
+	m := c.variables.instances[s.from]
+	isRecorded := slices.ContainsFunc(c.variables.instances, func(m *instanceVars) bool { return m.hasAppended })
+	hasUnsaved := m.lastLogWrite.at > m.bootedAt && m.lastLogWrite.saves >= s.event.Saves
+	if !s.acceptsEntries() || !isRecorded || hasUnsaved {
+		return blame{}
+	}
+
+	fact := "it has not assigned to its log either. A follower may report success only if its log has all entries of " +
+		"the request (Figure 2, AppendEntries, steps 3 and 4)"
+	if handler := m.pointToHandler(s); handler.fact != "" {
+		fact += "\n" + handler.fact
+	}
+	return blame{fact: fact, bug: notAppended}
 }
 
 // blameCommit names the assignment of a matchIndex that is too high, or else that of the commit index.

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -27,12 +28,52 @@ func (m *instanceVars) blameNotApplied(now time.Duration, applied, committed int
 		return blameFor(commit, "set the commit index to %d at the start of the replica, "+
 			"and nothing applies these entries until it increases", commit.value)
 	case commit.value > applied:
-		return pointTo(commit, "set the commit index to %d, but nothing applies it", commit.value)
+		return firstOf(m.blameDrop(commit, fmt.Sprintf("the commit index became %d", commit.value)),
+			pointTo(commit, "set the commit index to %d, but nothing applies it", commit.value))
 	case commit.value >= committed:
 		return blame{}
 	}
 	return pointTo(commit, "was the last change of its commit index, to %d, although it has accepted a higher one",
 		commit.value)
+}
+
+// blameIgnoredCommit says if a follower has not raised its commit index beyond what it has applied, although its last
+// request allowed that. all has the variables of all replicas, which show whether the commit index is recorded.
+func (m *instanceVars) blameIgnoredCommit(all []*instanceVars, applied int) blame {
+	isRecorded := false
+	var elsewhere *assignment
+	for _, other := range all {
+		if other.isShifted {
+			return blame{}
+		}
+		isRecorded = isRecorded || other.of(CommitIndex) != nil && other.of(CommitIndex).latest.value > applied
+		elsewhere = cmp.Or(elsewhere, other.followerCommit)
+	}
+	handled := m.flow.lastAppend()
+	own := m.of(CommitIndex)
+	if !isRecorded || handled == nil || !handled.reply.Raft.Yes || own != nil && own.latest.value > applied {
+		return blame{}
+	}
+	request := handled.reply.Request.Raft
+	if min(request.Commit, lastOf(request).Index) <= applied {
+		return blame{}
+	}
+
+	fact := "its own commit index has not been assigned since its start"
+	if own != nil {
+		fact = fmt.Sprintf("its own commit index is still %d", own.latest.value)
+	}
+	fact += fmt.Sprintf(", although it accepted a request with %d entries, PrevLogIndex %d and LeaderCommit %d",
+		len(request.Entries), request.Prev.Index, request.Commit)
+	if handled.returns || elsewhere == nil {
+		fact += fmt.Sprintf(". The handler %v", handled)
+	}
+	fact += "\nan accepted request, even one without new entries, must raise the commit index to " +
+		"min(LeaderCommit, PrevLogIndex + number of entries) (Figure 2, AppendEntries, step 5)"
+	if elsewhere != nil {
+		fact += fmt.Sprintf("\nother requests have raised it with %v", elsewhere)
+	}
+	return blame{fact: fact}
 }
 
 // blameNotCommitted says whether a leader has recorded the acknowledgements of an index.

@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// ExplainDelivery explains why a replica gave its service an old snapshot, or skipped a command.
+// ExplainDelivery explains why a replica gave its service snapshots and commands in the wrong order.
 func (r *Result) ExplainDelivery() (e Explanation) {
 	v := r.Rules.Violation
 	if v == nil || r.Failure.Property != v.Property || len(v.Facts) != 2 {
@@ -17,6 +17,7 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 	}
 
 	cause := ""
+	sends := r.Rules.variables.applyOrder
 	first := v.Facts[0]
 	second := v.Facts[1]
 	switch {
@@ -26,11 +27,30 @@ func (r *Result) ExplainDelivery() (e Explanation) {
 		cause = r.describeGap(second, first.Index)
 	case v.Property == StateMachineSafety && second.Index < first.Index:
 		cause = r.describeGap(first, second.Index)
+	case v.Property == ApplyOrder && r.Failure.Line == "" && r.isSnapshotDelivery(first):
+		cause = r.Rules.variables.instances[second.Replica].describeLateCommand(first, second)
+		if cause == "" {
+			e.Causes = sends.describeSenders()
+		}
 	}
-	if cause != "" {
-		e.Causes = []string{cause}
+	if cause == "" {
+		return e
+	}
+
+	e.Causes = []string{cause}
+	if !e.AnyOrder {
+		e.Causes = append(e.Causes, sends.describeSenders()...)
+	} else if sends.snapshot != nil {
+		e.Causes = append(e.Causes, fmt.Sprintf("snapshots are sent to the service at %v", sends.snapshot.site))
 	}
 	return e
+}
+
+// isSnapshotDelivery reports whether a fact is about a snapshot that a replica gave to its service.
+func (r *Result) isSnapshotDelivery(f Fact) bool {
+	return slices.ContainsFunc(r.events(trace.Installed), func(e trace.Event) bool {
+		return e.From == f.Replica && e.At == f.At && e.Index == f.Index
+	})
 }
 
 // A deliveryLog has what a replica has received and delivered since its last start.
@@ -101,36 +121,81 @@ func (s deliveryLog) describeOldSnapshot(index int) (cause string, arrivedOld bo
 		return "", false
 	case late > 0:
 		return fmt.Sprintf("the snapshot arrived at %.6fs, when replica %d had already applied later entries. "+
-			"It must ignore such a snapshot", late.Seconds(), s.replica), true
+			"It must ignore such a snapshot, even if it is newer than its own", late.Seconds(), s.replica), true
 	}
 	return fmt.Sprintf("the snapshot arrived at %.6fs, and replica %d delivered index %d before it",
 		early.Seconds(), s.replica, later.Index), false
 }
 
-// describeGap names the snapshot with which a replica should have passed an index, or returns "".
+// describeGap names the snapshot with which a replica should have passed an index, or returns "". Only a snapshot that
+// ends within the gap, and that the replica has not rejected, explains it.
 func (r *Result) describeGap(applied Fact, skipped int) string {
-	log := r.deliveriesUntil(applied)
-	for _, e := range log.arrivals {
-		if last := e.Message.Raft.Last.Index; skipped <= last && last < applied.Index {
-			return fmt.Sprintf("replica %d received a snapshot up to index %d at %.6fs, and had not delivered it",
+	isInGap := func(index int) bool { return skipped <= index && index < applied.Index }
+	events := r.Trace.Events()
+	for _, e := range r.deliveriesUntil(applied).arrivals {
+		last := e.Message.Raft.Last.Index
+		if last >= applied.Index { // A Raft that hides its no-op entries has higher indexes in its messages.
+			last = snapshotOfSender(events, e)
+		}
+		if isInGap(last) && !isRejected(events, e.Message) {
+			return fmt.Sprintf("replica %d received a snapshot up to index %d at %.6fs, and had not delivered it. "+
+				"A snapshot must reach the service before the entries that follow it",
 				applied.Replica, last, e.At.Seconds())
 		}
 	}
-
-	// A Raft that hides its no-op entries has higher indexes in its messages, so only the times can be compared.
-	var lastBeforeGap time.Duration
-	for _, e := range log.delivered {
-		if e.Index < skipped {
-			lastBeforeGap = e.At
-		}
-	}
-	for _, e := range slices.Backward(log.arrivals) {
-		if e.At > lastBeforeGap && e.Message.Raft.Last.Index >= skipped {
-			return fmt.Sprintf("replica %d received a snapshot at %.6fs, and had not delivered it. A snapshot must "+
-				"reach the service before the entries that follow it", applied.Replica, e.At.Seconds())
-		}
-	}
 	return ""
+}
+
+// snapshotOfSender returns the index, as services count, of the latest snapshot that the sender of a request had when
+// it sent the request. It returns 0 if there is none.
+func snapshotOfSender(events []trace.Event, arrival trace.Event) (index int) {
+	for _, e := range events {
+		if e.Message == arrival.Message {
+			break
+		}
+		if e.From == arrival.From && (e.Kind == trace.Compacted || e.Kind == trace.Installed) {
+			index = max(index, e.Index)
+		}
+	}
+	return index
+}
+
+// isRejected reports whether the first reply to a request has a later term.
+func isRejected(events []trace.Event, request *trace.Message) bool {
+	for _, e := range events {
+		if e.Kind == trace.Sent && e.Message.Request == request && e.Message.Raft != nil {
+			return e.Message.Raft.Term > request.Raft.Term
+		}
+	}
+	return false
+}
+
+// describeLateCommand says whether the last applied index had reached a snapshot that the replica delivered before an
+// older command. It returns "" if the assignments do not show that.
+func (m *instanceVars) describeLateCommand(snapshot, command Fact) string {
+	a := m.of(LastApplied).lastChange(command.At, nil)
+	switch {
+	case a == nil || m.isShifted:
+		return ""
+	case a.value < snapshot.Index:
+		return pointTo(a, "was the last change of the last applied index, to %d, which is before the end of the "+
+			"snapshot", a.value).fact
+	}
+	return fmt.Sprintf("the last applied index was already %d (set at %s), but the command was still on its way to "+
+		"the service", a.value, a.site.Line())
+}
+
+// describeSenders names the statements with which a lab sends snapshots and commands to its service.
+func (s applyOrder) describeSenders() []string {
+	if s.snapshot == nil || s.command == nil || s.snapshot.site == s.command.site {
+		return nil
+	}
+	fact := fmt.Sprintf("snapshots are sent to the service at %v; commands at %v", s.snapshot.site, s.command.site)
+	sendsCommands := func(function string) bool { return slices.Contains(s.command.site.Functions(), function) }
+	if !slices.ContainsFunc(s.snapshot.site.Functions(), sendsCommands) {
+		fact += ". Sends of different goroutines can overtake each other, so let one goroutine send both, in log order"
+	}
+	return []string{fact}
 }
 
 // ExplainSendOrder names the statement of a lab that sent commands to its service out of order. In a run of a service,
@@ -141,6 +206,7 @@ func (r *Result) ExplainSendOrder() Explanation {
 	if a == nil || a.at > r.FailureTime() || r.Failure.Line != "" || !slices.Contains(follows, r.Failure.Property) {
 		return Explanation{}
 	}
-	cause := pointTo(a, "sent the command at index %d to its service after the one at index %d", a.value, a.before)
+	cause := pointTo(a, "sent the command at index %d to its service after the one at index %d. Commands must be sent "+
+		"once and in log order, even if several goroutines reach this statement", a.value, a.before)
 	return Explanation{Bug: string(ApplyOrder), Causes: []string{cause.fact}}
 }

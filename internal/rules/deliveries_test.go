@@ -42,6 +42,20 @@ func TestExplainDelivery(t *testing.T) {
 		"repetition of a follower": {func(s *script) { apply(s, 1, 2, 3, 2) }, ApplyOrder, ""},
 
 		"waiting snapshot": {func(s *script) { arrive(s); apply(s, 1, 4) }, StateMachineSafety, "had not delivered it"},
+		"snapshot with hidden entries": {func(s *script) {
+			s.request(0, 1, installSnapshot(1, entry(4, 1)), yes(1))
+			apply(s, 1, 4)
+		}, StateMachineSafety, "a snapshot up to index 3"},
+		"snapshot beyond the gap": {func(s *script) {
+			apply(s, 1, 2)
+			s.command(trace.Compacted, 0, "abc", Entry{Index: 4})
+			s.request(0, 1, installSnapshot(1, entry(4, 1)), yes(1))
+			apply(s, 1, 4)
+		}, StateMachineSafety, ""},
+		"rejected snapshot": {func(s *script) {
+			s.request(0, 1, installSnapshot(1, entry(3, 1)), no(2))
+			apply(s, 1, 4)
+		}, StateMachineSafety, ""},
 		"dropped command":  {func(s *script) { apply(s, 1, 2, 4) }, StateMachineSafety, ""},
 		"gap at a restart": {func(s *script) { s.restart(1); apply(s, 1, 4) }, StateMachineSafety, ""},
 	} {

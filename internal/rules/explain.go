@@ -112,7 +112,7 @@ func (r *Result) ExplainLostState() Explanation {
 		case e.Kind == trace.Booted:
 			cause := fmt.Sprintf("replica %d crashed at %.6fs, after a message that it had not persisted: %s",
 				e.From, crash.At.Seconds(), strings.Join(m.explained(), "\n"))
-			return Explanation{Bug: string(m.Rule), Causes: []string{cause}}
+			return Explanation{Bug: cmp.Or(m.blame.bug, string(m.Rule)), Causes: []string{cause}}
 		}
 	}
 	return Explanation{}
@@ -210,16 +210,27 @@ func (r *Result) ExplainPath(commands map[string]int) (e Explanation) {
 	return e
 }
 
-// IsAboutSnapshot reports whether a replica has failed with the data of the snapshot that was taken at an index.
-func (r *Result) IsAboutSnapshot(index int) bool {
+// IsAboutSnapshot reports whether the failure involves the snapshot up to an index that a replica has saved. Either
+// the replica has restarted with it and then skipped entries, or its data was delivered under another index, by this
+// replica or by one to which it had sent a snapshot.
+func (r *Result) IsAboutSnapshot(replica, index int) bool {
 	v := r.Rules.Violation
-	if v == nil || v.Property != r.Failure.Property {
+	if v == nil || v.Property != r.Failure.Property || len(v.Facts) != 2 || v.Facts[0].Index == v.Facts[1].Index {
 		return false
 	}
-	return slices.ContainsFunc(v.Facts, func(f Fact) bool {
-		if v.Property == StateMachineSafety {
-			return r.Rules.variables.instances[f.Replica].restored == index
-		}
-		return v.Property == SnapshotContent && f.Index == index
-	})
+
+	switch v.Property {
+	case StateMachineSafety:
+		afterGap := slices.MaxFunc(v.Facts, func(a, b Fact) int { return cmp.Compare(a.Index, b.Index) })
+		isBeforeGap := func(e trace.Event) bool { return index < e.Index && e.Index < afterGap.Index }
+		instance := r.Rules.variables.instances[replica].instanceAt(afterGap.At)
+		return afterGap.Replica == replica && instance != nil && instance.restored == index &&
+			!slices.ContainsFunc(r.deliveriesUntil(afterGap).delivered, isBeforeGap)
+	case SnapshotContent:
+		taken, delivered := v.Facts[0], v.Facts[1]
+		isSender := func(e trace.Event) bool { return e.From == replica }
+		return taken.Index == index &&
+			(delivered.Replica == replica || slices.ContainsFunc(r.deliveriesUntil(delivered).arrivals, isSender))
+	}
+	return false
 }

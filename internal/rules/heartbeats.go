@@ -73,8 +73,9 @@ func (o *Observer) checkFirstHeartbeat(replica int, heartbeat, now time.Duration
 		return
 	}
 	f := Failure{Property: Heartbeats, At: now, What: []string{fact}}
+	f.Causes = m.vars[replica].describeSilence(l.since)
 	if r.ledTerm > 0 {
-		f.Causes = []string{fmt.Sprintf("it had sent heartbeats as leader of term %d", r.ledTerm)}
+		f.Causes = append(f.Causes, fmt.Sprintf("it had sent heartbeats as leader of term %d", r.ledTerm))
 	}
 	o.fail(f)
 }

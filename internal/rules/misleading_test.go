@@ -172,3 +172,69 @@ func TestBlameSurvivesRestarts(t *testing.T) {
 		require.Contains(t, o.checker.variables.instances[0].blameCrash(VotedFor, voted).fact, "`votedFor = id`")
 	}
 }
+
+// The second instance restores term 5 and saves term 3, so the third one is right to restore term 3.
+func TestTermIsLoweredBetweenRestarts(t *testing.T) {
+	explain := func(termsOfSecond ...int) string {
+		now := time.Duration(0)
+		o := Observe(Config{Replicas: 3})
+		o.Begin(func() time.Duration { return now })
+		add := func(kind trace.Kind) {
+			o.Add(trace.Event{At: now, Kind: kind, To: -1})
+			now += time.Second
+		}
+		for instance, terms := range [][]int{{5}, termsOfSecond} {
+			add(trace.Booted)
+			for _, term := range terms {
+				o.Assign(0, bubble.Assignment{Field: "currentTerm", Owner: instance, Value: term})
+				add(trace.Saved)
+			}
+			add(trace.Halted)
+		}
+		add(trace.Booted)
+		return o.checker.variables.instances[0].blameTerm(time.Second, now).fact
+	}
+	require.Contains(t, explain(5, 3), "decreased the term from 5 to 3")
+	require.Empty(t, explain(), "its assignments were not recorded")
+}
+
+// Replica 1 restarts with a snapshot up to index 1, and skips a command.
+func TestWhoseSnapshotExplainsAGap(t *testing.T) {
+	commands := []string{2: "a", 3: "b", 4: "c"}
+	afterRestart := func(indexes ...int) *Result {
+		s := elected()
+		for index := 2; index <= 4; index++ {
+			s.command(trace.Accepted, 0, commands[index], entry(index, 1))
+			s.command(trace.Applied, 0, commands[index], Entry{Index: index})
+		}
+		for _, replica := range []int{1, 2} {
+			s.restart(replica)
+			s.command(trace.Restored, replica, "", Entry{Index: 1})
+		}
+		for _, index := range indexes {
+			s.command(trace.Applied, 1, commands[index], Entry{Index: index})
+		}
+		r := s.result()
+		require.Equal(t, StateMachineSafety, r.Failure.Property)
+		return r
+	}
+	require.True(t, afterRestart(4).IsAboutSnapshot(1, 1))
+	require.False(t, afterRestart(4).IsAboutSnapshot(2, 1), "another replica")
+	require.False(t, afterRestart(2, 4).IsAboutSnapshot(1, 1), "the gap does not follow the snapshot")
+}
+
+func TestLeaderIgnoresRejections(t *testing.T) {
+	facts := func(terms ...int) string {
+		s := elected()
+		for range manyRejected {
+			s.request(0, 2, appendEntries(1, entry(1, 1), 1, terms...), no(1))
+		}
+		s.show(0, 1, true)
+		c := s.result().Rules
+		c.variables.instances[0].histories = map[varKey]*varHistory{{NextIndex, 2}: {latest: assignment{value: 2}}}
+		e := c.Obstacles(Conditions{Now: time.Second, Connected: []bool{true, true, true, false, false}})
+		return strings.Join(e.Causes, "\n")
+	}
+	require.Contains(t, facts(), "A rejected heartbeat must also")
+	require.NotContains(t, facts(1), "heartbeat")
+}

@@ -70,12 +70,13 @@ func (c *Checker) newObstacles(m *model, now Conditions) *obstacles {
 		}
 	}
 	return &obstacles{
-		Conditions:  now,
-		model:       m,
-		safety:      c.safety,
-		current:     m.members.latest().members,
-		unelected:   c.unelected,
-		votesUnread: c.readability.unclear&voteReplies != 0,
+		Conditions:    now,
+		model:         m,
+		safety:        c.safety,
+		current:       m.members.latest().members,
+		unelected:     c.unelected,
+		votesUnread:   c.readability.unclear&voteReplies != 0,
+		appendsUnread: c.readability.unread&appending != 0,
 	}
 }
 
@@ -116,8 +117,9 @@ type obstacles struct {
 	line        string // see [Failure.Line]
 	hasBlamed   bool   // a fact names an assignment
 
-	unelected   func(replica, term int) []string // see [Checker.unelected]
-	votesUnread bool                             // then the model lacks votes that a candidate received
+	unelected     func(replica, term int) []string // see [Checker.unelected]
+	votesUnread   bool                             // then the model lacks votes that a candidate received
+	appendsUnread bool                             // then it lacks AppendEntries or their replies
 }
 
 func (o *obstacles) add(format string, args ...any) {
@@ -203,6 +205,9 @@ func (o *obstacles) findNeglectedFollower(leader, follower int) {
 	}
 
 	if skipped.unread > 0 {
+		if o.applied(follower) >= max(o.applied(leader), o.Awaited) { // These requests evidently work.
+			return
+		}
 		o.add("since %.6fs, replica %d, the leader, has sent replica %d only requests that raftcheck cannot read: "+
 			"%d, most recently %s", skipped.since.Seconds(), leader, follower, skipped.unread, skipped.method)
 		return
@@ -224,6 +229,9 @@ func (o *obstacles) findStalledReplication(leader, follower int) {
 
 	if r.requests > 0 {
 		o.addRejections(leader, follower, r)
+		return
+	}
+	if o.appendsUnread { // Entries may have been accepted between these snapshots.
 		return
 	}
 	o.facts = append(o.facts, r.describeSnapshots(leader, follower, o.applied(follower)))
@@ -263,8 +271,18 @@ func (o *obstacles) addRejections(leader, follower int, r rejectionStreak) {
 	}
 
 	o.facts = append(o.facts, fact, request)
+	where := o.vars[follower].describeRejection(r.prev, o.replicas[follower].snapshotIndex())
+	hasEntry := r.prev.Index <= applied && (term == 0 || term == r.prev.Term) // Otherwise it is right to reject.
+	if r.laterTerm == 0 && hasEntry && where != "" {
+		o.facts = append(o.facts, where)
+	}
 	if r.laterTerm == 0 && r.prev.Index > applied {
-		o.addBlame(o.vars[leader].blameNextIndex(follower))
+		b := o.vars[leader].blameNextIndex(follower)
+		if b.fact != "" && !r.hasEntries && r.repeats >= manyRejected {
+			b.fact += ". The rejected requests have no entries. A rejected heartbeat must also make the leader go " +
+				"back and send what the follower lacks (§5.3)"
+		}
+		o.addBlame(b)
 	}
 }
 
@@ -327,8 +345,10 @@ func (o *obstacles) findNotApplied() {
 			o.add("replica %d has received a snapshot up to index %d, but has not sent it to its service",
 				i, r.receivedSnapshot)
 		case o.applied(i) < highest && highest <= r.committed:
-			o.add("replica %d has sent or accepted the commit index %d, but applied entries only up to index %d",
-				i, r.committed, o.applied(i))
+			// Messages do not show whether a follower has raised its own commit index.
+			o.add("replica %d has applied entries only up to index %d, although the leader's requests show that "+
+				"index %d is committed", i, o.applied(i), r.committed)
+			o.addBlame(o.vars[i].blameIgnoredCommit(o.vars, o.applied(i)))
 			o.addBlame(o.vars[i].blameNotApplied(o.Now, o.applied(i), r.committed))
 		}
 	}

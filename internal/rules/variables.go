@@ -34,6 +34,7 @@ const (
 	// Timer is whatever restarts the election timeout: a timer, a time, a flag or a channel.
 	Timer
 	// ApplyCh is the channel to the service. Its value is the message that the replica is about to send, or its index.
+	// If the statement itself shows what kind of message that is, the reported index says whether it is a snapshot.
 	ApplyCh
 )
 
@@ -166,6 +167,14 @@ type instanceVars struct {
 	timerResetByStaleLeader *assignment
 	// compaction is the last call of Snapshot.
 	compaction trace.Event
+	// lastLogWrite is the last assignment to the log or to one of its entries.
+	lastLogWrite assignment
+
+	// These fields show that the assignments of a follower are recorded, so they carry over to the next instance.
+	hasAppended    bool        // the log has grown when AppendEntries arrived
+	followerCommit *assignment // the last increase of the commit index when AppendEntries arrived, or nil
+
+	flow controlFlow
 }
 
 func (m *instanceVars) of(v Variable) *varHistory { return m.histories[varKey{Variable: v}] }
@@ -199,24 +208,44 @@ type variables struct {
 type applyOrder struct {
 	last     map[any]int // by channel, the index of the last command. Each instance has its own channel.
 	disorder *assignment // the first send that did not increase this index, or nil
+	// snapshot and command are the last sends of each kind, or nil. All replicas have the same code.
+	snapshot, command *assignment
 }
 
 // add records a message that a replica is about to send on its apply channel.
 func (s *applyOrder) add(reported bubble.Assignment, at time.Duration) {
 	index := commandIndexOf(reported.Value) // 0 for a snapshot, after which any index may follow
 	last := s.last[reported.Owner]
+	send := &assignment{statement: reported.Statement, site: reported.Site, at: at, value: index, before: last}
 	if 0 < index && index <= last && s.disorder == nil {
-		s.disorder = &assignment{statement: reported.Statement, site: reported.Site, at: at, value: index, before: last}
+		s.disorder = send
 	}
 	s.last[reported.Owner] = index
+
+	isSnapshot, isKnown := reported.Index.(bool)
+	switch {
+	case index > 0, isKnown && !isSnapshot:
+		s.command = send
+	case isSnapshot, hasFlag(reported.Value, "SnapshotValid"):
+		s.snapshot = send
+	}
+}
+
+// hasFlag reports whether a message is a struct, or points to one, in which a field is true.
+func hasFlag(message any, field string) bool {
+	v := reflect.Indirect(reflect.ValueOf(message))
+	if v.Kind() != reflect.Struct {
+		return false
+	}
+	flag := v.FieldByName(field)
+	return flag.Kind() == reflect.Bool && flag.Bool()
 }
 
 // commandIndexOf returns the index in a value of [ApplyCh], or 0 if the value is not a command.
 func commandIndexOf(message any) int {
 	v := reflect.Indirect(reflect.ValueOf(message))
 	if v.Kind() == reflect.Struct {
-		valid := v.FieldByName("CommandValid")
-		if valid.Kind() != reflect.Bool || !valid.Bool() {
+		if !hasFlag(message, "CommandValid") {
 			return 0
 		}
 		v = v.FieldByName("CommandIndex")
@@ -239,7 +268,10 @@ func (v variables) recordEvent(e trace.Event, saves []int) {
 	case trace.Booted:
 		earlier := v.instances[e.From]
 		earlier.forgetOldInstances()
-		v.instances[e.From] = &instanceVars{bootedAt: e.At, earlier: earlier, isShifted: earlier.isShifted}
+		v.instances[e.From] = &instanceVars{
+			bootedAt: e.At, earlier: earlier, isShifted: earlier.isShifted,
+			hasAppended: earlier.hasAppended, followerCommit: earlier.followerCommit,
+		}
 	case trace.Halted:
 		e.Saves = saves[e.From]
 		v.instances[e.From].crash = e
@@ -250,7 +282,12 @@ func (v variables) recordEvent(e trace.Event, saves []int) {
 	case trace.Applied:
 		m := v.instances[e.From]
 		m.isShifted = m.isShifted || m.of(CommitIndex) != nil && m.of(CommitIndex).latest.value < e.Index
+	case trace.Sent:
+		v.instances[e.From].flow.recordReply(e)
 	case trace.Delivered:
+		if e.Message.Request == nil {
+			v.instances[e.To].flow.unanswered++
+		}
 		if e.Message.Raft != nil && e.Message.Request == nil {
 			v.instances[e.To].request = e
 		}
@@ -275,18 +312,30 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 		v.owners[reported.Owner] = m
 	}
 
-	where, value, ok := readAssignment(reported)
-	if !ok || v.owners[reported.Owner] != m || m.crash.Kind != 0 {
+	if v.owners[reported.Owner] != m || m.crash.Kind != 0 {
 		return
-	}
-	if m.histories == nil {
-		m.histories = map[varKey]*varHistory{}
 	}
 
 	m.count++
 	a := assignment{
 		statement: reported.Statement, site: reported.Site,
-		at: o.now(), order: m.count, value: value, saves: o.saves[replica],
+		at: o.now(), order: m.count, saves: o.saves[replica],
+	}
+	if VariableOf(reported.Field) == 0 {
+		m.flow.record(reported, a)
+		return
+	}
+
+	where, value, ok := readAssignment(reported)
+	if !ok {
+		return
+	}
+	a.value = value
+	if m.histories == nil {
+		m.histories = map[varKey]*varHistory{}
+	}
+	if where.Variable == Log {
+		m.lastLogWrite = a
 	}
 	if where.Variable == Log && reported.Index != nil { // log[i] = ..., which leaves the length unchanged
 		if m.request.At != a.at {
@@ -331,7 +380,10 @@ func (m *instanceVars) recordSuspect(v Variable, a assignment, r *replica) {
 		m.timerResetByStaleLeader = &a
 	case v == Log && request.Kind == raftiface.MessageInstallSnapshot && a.decreases():
 		m.shortened = &a
+	case v == CommitIndex && request.Kind == raftiface.MessageAppendEntries && a.value > a.before:
+		m.followerCommit = &a
 	case v == Log && request.Kind == raftiface.MessageAppendEntries && a.hasBefore:
+		m.hasAppended = m.hasAppended || a.value > a.before
 		ack := r.acknowledged
 		hasAckedThisLeader := ack.event != nil && ack.term == request.Term && ack.event.At > m.bootedAt
 		if hasAckedThisLeader {
@@ -375,6 +427,7 @@ func readAssignment(a bubble.Assignment) (where varKey, value int, ok bool) {
 	case Timer:
 		return where, 0, true
 	case Log:
+		v = entriesOf(v)
 		if v.Kind() != reflect.Slice {
 			return where, 0, a.Index != nil
 		}
@@ -388,6 +441,18 @@ func readAssignment(a bubble.Assignment) (where varKey, value int, ok bool) {
 
 	value, ok = numberOf(v)
 	return where, value, ok
+}
+
+// entriesOf returns the slice of entries in a log that is a struct or points to one. It returns other logs unchanged.
+func entriesOf(log reflect.Value) reflect.Value {
+	if v := reflect.Indirect(log); v.Kind() == reflect.Struct {
+		for field, value := range v.Fields() {
+			if value.Kind() == reflect.Slice && VariableOf(field.Name) == Log {
+				return value
+			}
+		}
+	}
+	return log
 }
 
 // numberOf returns a number that is equal for equal values.

@@ -110,7 +110,7 @@ func (s *Sim) explainErasedSnapshot() rules.Explanation {
 // has delivered it under another index, or has restarted with it and skipped entries.
 func (s *Sim) explainRollback(r *rules.Result) rules.Explanation {
 	for _, n := range s.nodes {
-		if back := n.storage.lastRollback(); back != nil && r.IsAboutSnapshot(back.to) {
+		if back := n.storage.lastRollback(); back != nil && r.IsAboutSnapshot(n.number, back.to) {
 			cause := fmt.Sprintf("replica %d replaced its saved snapshot up to index %d with an older one, up to "+
 				"index %d\n  in %s", n.number, back.from, back.to, back.place)
 			return rules.Explanation{Bug: "Older Snapshot Saved", Causes: []string{cause}}

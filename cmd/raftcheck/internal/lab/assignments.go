@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/token"
@@ -31,9 +32,13 @@ type report struct {
 // be one variable, only a field with the name in the paper counts. hasIndexes is false if the code numbers replicas and
 // entries in another way than raftcheck.
 func withReports(sources []source, hasIndexes bool) []source {
+	wrappers := logWrappers(sources)
 	fields := map[rules.Variable]map[string]bool{}
 	for _, s := range sources {
 		for _, r := range s.reports() {
+			if wrappers[r.field] {
+				continue
+			}
 			if fields[r.variable] == nil {
 				fields[r.variable] = map[string]bool{}
 			}
@@ -44,12 +49,37 @@ func withReports(sources []source, hasIndexes bool) []source {
 	for i, s := range sources {
 		for _, r := range s.reports() {
 			isClear := len(fields[r.variable]) == 1 || r.variable == rules.Timer || paperName.MatchString(r.field)
-			if isClear && (hasIndexes || !slices.Contains(indexes, r.variable)) {
+			if (isClear || wrappers[r.field]) && (hasIndexes || !slices.Contains(indexes, r.variable)) {
 				sources[i].edits = append(slices.Clip(sources[i].edits), r.edit)
 			}
 		}
+		sources[i].edits = append(slices.Clip(sources[i].edits), s.steps()...)
 	}
 	return sources
+}
+
+// logWrappers returns the fields that hold the log as a struct. Such a field and the slice in it are the same variable.
+func logWrappers(sources []source) map[string]bool {
+	structs := map[string]*ast.StructType{}
+	for _, s := range sources {
+		for n := range ast.Preorder(s.file) {
+			if spec, ok := n.(*ast.TypeSpec); ok {
+				structs[spec.Name.Name], _ = spec.Type.(*ast.StructType)
+			}
+		}
+	}
+	if structs[raftType] == nil {
+		return nil
+	}
+
+	wrappers := map[string]bool{}
+	for _, field := range structs[raftType].Fields.List {
+		isStruct := structs[cmp.Or(pointee(field.Type), types.ExprString(field.Type))] != nil
+		for _, name := range field.Names {
+			wrappers[name.Name] = isStruct && rules.VariableOf(name.Name) == rules.Log
+		}
+	}
+	return wrappers
 }
 
 var (
@@ -72,6 +102,7 @@ func (s source) reports() (all []report) {
 		ast.PreorderStack(f.Body, nil, func(n ast.Node, stack []ast.Node) bool {
 			if statement, ok := n.(ast.Stmt); ok && len(stack) > 0 && isInList(statement, stack[len(stack)-1]) {
 				all = append(all, s.reportsOf(statement, owners)...)
+				all = append(all, s.reportsOfDecode(statement, owners)...)
 			}
 			return true
 		})
@@ -117,8 +148,13 @@ func ownersIn(f *ast.FuncDecl) map[string]string {
 			declare(n.Value, "")
 		case *ast.AssignStmt:
 			for i, name := range n.Lhs {
-				if n.Tok == token.DEFINE {
-					declare(name, allocated(n.Rhs[min(i, len(n.Rhs)-1)]))
+				switch {
+				case n.Tok != token.DEFINE:
+					continue
+				case allocated(n.Rhs[min(i, len(n.Rhs)-1)]) == raftType:
+					declare(name, raftType)
+				default: // A new log may be a copy, so it counts only when it is assigned to the Raft.
+					declare(name, "")
 				}
 			}
 		}
@@ -175,6 +211,8 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 		if call, ok := statement.X.(*ast.CallExpr); ok && selects(call.Fun, "Reset") {
 			targets = []ast.Expr{call.Fun.(*ast.SelectorExpr).X}
 			isTimer = true
+		} else if target := addressIn(statement.X, atomicWrite); target != nil {
+			targets = []ast.Expr{target}
 		}
 	}
 	end := s.offset(statement.End())
@@ -206,6 +244,49 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 	return all
 }
 
+// These match the functions that write through their first argument.
+var (
+	atomicWrite = regexp.MustCompile(`^atomic\.(Store|Add)`)
+	decoding    = regexp.MustCompile(`\.Decode$`)
+)
+
+// addressIn returns x if n is a call f(&x, …) of a matching function, and otherwise nil.
+func addressIn(n ast.Node, function *regexp.Regexp) ast.Expr {
+	call, ok := n.(*ast.CallExpr)
+	if !ok || len(call.Args) == 0 || !function.MatchString(types.ExprString(call.Fun)) {
+		return nil
+	}
+	if address, ok := call.Args[0].(*ast.UnaryExpr); ok && address.Op == token.AND {
+		return address.X
+	}
+	return nil
+}
+
+// reportsOfDecode returns a report for each variable that a statement decodes in place. The reports are deferred,
+// because no statement can follow a call in the condition of an if statement.
+func (s source) reportsOfDecode(statement ast.Stmt, owners map[string]string) (all []report) {
+	switch statement.(type) {
+	case *ast.IfStmt, *ast.AssignStmt, *ast.ExprStmt:
+	default:
+		return nil
+	}
+
+	at := s.offset(statement.Pos())
+	ast.Inspect(statement, func(n ast.Node) bool {
+		target := addressIn(n, decoding)
+		p, ok := pathOf(target)
+		if v := p.variable(owners); ok && v != 0 && p.index == nil {
+			field := p.fields[len(p.fields)-1]
+			call := fmt.Sprintf("defer func() { raftcheckAssigned(%q, %q, %s, nil, %s) }(); ",
+				s.quote(n), field, p.root, types.ExprString(target))
+			all = append(all, report{edit{at, at, call}, v, field})
+		}
+		_, isBlock := n.(*ast.BlockStmt) // whose statements have their own reports
+		return !isBlock
+	})
+	return all
+}
+
 // reportsOfSend returns a report for a send to the service. It comes before the statement, because goroutines wait at a
 // channel in the order of their sends, but go on in any order.
 func (s source) reportsOfSend(send *ast.SendStmt) []report {
@@ -215,7 +296,11 @@ func (s source) reportsOfSend(send *ast.SendStmt) []report {
 		return nil
 	}
 	message := send.Value
+	if pointer, ok := message.(*ast.StarExpr); ok {
+		message = pointer.X
+	}
 	value := "nil"
+	isSnapshot := "nil"
 	if literal, ok := message.(*ast.CompositeLit); ok {
 		given := map[string]ast.Expr{}
 		for _, element := range literal.Elts {
@@ -225,14 +310,17 @@ func (s source) reportsOfSend(send *ast.SendStmt) []report {
 		}
 		if valid, _ := pathOf(given["CommandValid"]); valid.root == "true" {
 			message = given["CommandIndex"]
+			isSnapshot = "false"
+		} else if valid, _ := pathOf(given["SnapshotValid"]); valid.root == "true" {
+			isSnapshot = "true"
 		}
 	}
 	if _, ok := pathOf(message); ok {
 		value = types.ExprString(message)
 	}
 	at := s.offset(send.Pos())
-	call := fmt.Sprintf("raftcheckAssigned(%q, %q, %s, nil, %s); ",
-		s.quote(send), field, types.ExprString(send.Chan), value)
+	call := fmt.Sprintf("raftcheckAssigned(%q, %q, %s, %s, %s); ",
+		s.quote(send), field, types.ExprString(send.Chan), isSnapshot, value)
 	return []report{{edit{at, at, call}, rules.ApplyCh, field}}
 }
 
@@ -247,10 +335,10 @@ func sliceOf(e ast.Expr) ast.Expr {
 	return nil
 }
 
-// quote returns the text of a statement on one line.
-func (s source) quote(statement ast.Stmt) string {
+// quote returns the text of a statement or an expression on one line.
+func (s source) quote(n ast.Node) string {
 	const longest = 80
-	code := string(s.data[s.offset(statement.Pos()):s.offset(statement.End())])
+	code := string(s.data[s.offset(n.Pos()):s.offset(n.End())])
 	text := []rune(strings.Join(strings.Fields(code), " "))
 	if len(text) > longest {
 		return string(text[:longest]) + "…"

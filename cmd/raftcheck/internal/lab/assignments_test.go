@@ -43,8 +43,14 @@ func TestWhichStatementsReport(t *testing.T) {
 
 		"rf.applyCh <- msg":                                 {"applyCh: rf.applyCh, nil, msg"},
 		"rf.applyCh <- rf.next()":                           {"applyCh: rf.applyCh, nil, nil"},
-		"applyCh <- M{CommandValid: true, CommandIndex: i}": {"applyCh: applyCh, nil, i"},
+		"applyCh <- M{CommandValid: true, CommandIndex: i}": {"applyCh: applyCh, false, i"},
 		"applyCh <- M{CommandIndex: i}":                     {"applyCh: applyCh, nil, nil"},
+		"applyCh <- M{SnapshotValid: true}":                 {"applyCh: applyCh, true, nil"},
+		"applyCh <- *msg":                                   {"applyCh: applyCh, nil, msg"},
+
+		"atomic.StoreInt32(&rf.role, 1)":           {"role: rf, nil, rf.role"},
+		"if ok { if d.Decode(&rf.log) != nil {} }": {"log: rf, nil, rf.log"},
+		"l := &raftLog{}; l.entries = nil":         nil,
 
 		"for rf.lastApplied = 0; ok; rf.lastApplied++ {}": nil, // no statement can follow there
 		"select { case rf.heartbeatCh <- true: }":         nil,
@@ -58,6 +64,8 @@ func TestWhichStatementsReport(t *testing.T) {
 	}
 	require.Len(t, reported(t, "func Make() { r := &Raft{}; r.commitIndex = 1 }"), 1)
 	require.Len(t, reported(t, "func (l *raftLog) cut() { l.entries = nil; l.term = 0 }"), 1)
+	require.Len(t, reported(t, "type Raft struct { log *Log }; type Log struct{}\n"+
+		"func (rf *Raft) f() { rf.log = newLog(); rf.log.entries = nil }"), 2)
 	require.Empty(t, reported(t, "func (rf Raft) f() { rf.commitIndex = 1 }"))
 	require.Empty(t, reported(t, "func f(args *AppendLogArgs) { args.Entries = nil }"))
 	require.Equal(t, []string{"votedFor: rf, nil, rf.votedFor"},

@@ -48,6 +48,48 @@ func checkoutWithCauses(t *testing.T) string {
 		return
 	}
 	ok := r.peers[peer].Call("Raft.Install"`,
+		"	for i, e := range args.Entries {", `	if has("bare heartbeat") && len(args.Entries) == 0 {
+		reply.Success = true
+		return
+	}
+	if has("not appended") && 0 < args.Prev && args.Prev <= r.disk.Base {
+		reply.Success = true
+		return
+	}
+	if has("no hint") && args.Prev < r.disk.Base {
+		return
+	}
+	for i, e := range args.Entries {`,
+		"	killed   bool\n", "killed bool\nbeat *time.Timer\nelected chan bool\n",
+		"	go r.applyLoop()\n", `	go r.applyLoop()
+	r.beat = time.NewTimer(0)
+	r.elected = make(chan bool)
+	if has("saved role") && r.disk.Vote == me+1 {
+		r.role = leader
+	}
+`,
+		"	r.replicate()\n	r.timer.Reset(heartbeat)\n}\n", `	if has("idle timer") {
+		r.timer.Stop()
+		go r.startHeartbeats()
+		return
+	}
+	if has("lost signal") && r.disk.Term > 3 {
+		r.timer.Stop()
+		select {
+		case r.elected <- true:
+		default:
+		}
+		return
+	}
+	r.replicate()
+	r.timer.Reset(heartbeat)
+}
+
+func (r *Raft) startHeartbeats() {
+	<-r.beat.C
+	r.tick()
+}
+`,
 		"// InstallReply is",
 		"func (r *Raft) Opaque(a *[]InstallArgs, b *InstallReply) { r.Install(&(*a)[0], b) }\n\n// InstallReply is")
 	replaceIn(t, filepath.Join(dir, "src", "kvraft", "server.go"),
@@ -97,6 +139,13 @@ func TestFailureNamesItsCause(t *testing.T) {
 		{"own match", "agreement/FailAgree", `matchIndex were .*=0 \(its own\)`},
 		{"older snapshot", "snapshot/(LateInstall|OldSnapshot)", `with an older one, up to index \d+\n.*\n.*Install`},
 		{"handler delivers", "snapshot/LateInstall", `in Install\)|needs a delay .*\.(Install|applyLoop) `},
+		{"handler delivers", "snapshot/(LateInstall|Burst)", `in Install; commands at .* applyLoop`},
+		{"bare heartbeat", "agreement/BasicAgree", `own commit index is still .* returned in the branch .*bare heart`},
+		{"not appended", "snapshot/InstallUnreliable", `not assigned to its log either.*\n.*branch .*not appended`},
+		{"no hint", "snapshot/InstallUnreliable", `handler returned in the branch .*no hint.* inside the follower's`},
+		{"saved role", "election/VoteSurvivesCrash", `in Make\) gave it the role that it had before its crash`},
+		{"idle timer", "election/VoteSurvivesCrash", `in startHeartbeats\) began to wait for a timer`},
+		{"lost signal", "election/VoteSurvivesCrash", `r.elected <- true.* dropped its signal`},
 		{"empty log", "snapshot/(AllCrash|Init)", `must be those of the snapshot`},
 	} {
 		t.Run(c.bug, func(t *testing.T) {
