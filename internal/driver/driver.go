@@ -92,6 +92,11 @@ func New(plan Plan, impl raftiface.Implementation) (*Driver, error) {
 	if err := checkKnown(impl.Known, plan.Suites); err != nil {
 		return nil, err
 	}
+	// In a replay, the failure may have chosen the code. A graded submission is not the user's own.
+	if code := plan.Origin.LocalCode; code != "" && plan.Request == nil && !plan.ResultsOnly {
+		_ = saved.Trust(code) // If a replay needs this record, it says what to do without it.
+	}
+
 	policy := newPolicy(plan.Seeds > 0 || plan.RunsAll)
 	if plan.Cutoff != nil {
 		context.AfterFunc(plan.Cutoff, func() { policy.stop(context.Cause(plan.Cutoff)) })

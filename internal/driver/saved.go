@@ -23,9 +23,6 @@ func (s *task) writeDir(dir string, r *run, more ...markdown.Section) error {
 	// A student who reads a grade cannot access this directory, and needs the full command.
 	if r.Failure != nil && !s.plan.ResultsOnly {
 		r.Replay = s.reporter.Command(Replay{Dir: dir})
-		if code := s.plan.Origin.LocalCode; code != "" {
-			_ = saved.Trust(code) // If a replay needs this record, it says what to do without it.
-		}
 	}
 	files := filesOf(r.Answer, more...)
 	if r.Failure == nil {

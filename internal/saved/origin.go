@@ -35,7 +35,7 @@ type Origin struct {
 	// or flags that a Go test defines.
 	NeedsArgs bool `json:"needs_args,omitempty"`
 
-	// LocalCode is the absolute path of the package, the lab or the YAML file, for [Trust].
+	// LocalCode is the absolute path of the package, the lab's Raft or the YAML file, for [Trust].
 	LocalCode string `json:"-"`
 	// LocalFlags belong in printed commands, but are unsafe to take from a file: -container turns off the sandbox.
 	LocalFlags []string `json:"-"`

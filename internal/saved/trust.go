@@ -30,11 +30,8 @@ func IsTrusted(path string) bool {
 	return err == nil
 }
 
+// trustMarker does not resolve symbolic links: a link to a trusted YAML file would run the scripts beside the link.
 func trustMarker(path string) (string, error) {
-	path, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return "", err
-	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err

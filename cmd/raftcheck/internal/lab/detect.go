@@ -81,6 +81,18 @@ func detect(dir string, graded bool) (*checkout, error) {
 	return c, c.readMake()
 }
 
+// RaftDir returns the absolute path of the Raft that the subcommand tests for a directory. It may be far below it.
+func RaftDir(dir string) (string, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return "", err
+	}
+	if c := detectTinyKV(dir); c != nil {
+		return filepath.Join(dir, c.raft), nil
+	}
+	return findRaft(dir)
+}
+
 // raftDirs are the names of the Raft's directory over the years, the newest
 // first.
 var raftDirs = []string{"raft1", "raft"}

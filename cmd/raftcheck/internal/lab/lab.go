@@ -334,9 +334,8 @@ func commitsNothing(r *results.Results) bool {
 
 // origin describes the lab for a saved failure.
 func (o *options) origin() saved.Origin {
-	origin := saved.Origin{
-		FrontEnd: saved.Lab, Path: saved.RelativePath(o.dir), Flags: o.replayFlags(), LocalCode: o.dir,
-	}
+	origin := saved.Origin{FrontEnd: saved.Lab, Path: saved.RelativePath(o.dir), Flags: o.replayFlags()}
+	origin.LocalCode, _ = RaftDir(o.dir) // The same search has succeeded before the build.
 	if o.container {
 		origin.LocalFlags = []string{"-container"}
 	}

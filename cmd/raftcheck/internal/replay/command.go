@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/lab"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/gotest"
@@ -35,44 +36,51 @@ func (r *replay) locate(ctx context.Context) error {
 	case origin.FrontEnd == saved.Node:
 		return errors.New("want the node's command after --, because commands are not saved with a failure")
 	}
-
-	if !hasArgs {
-		if err := r.locatePath(ctx); err != nil {
-			return err
-		}
-	}
-	r.base = r.args[0]
-	if origin.FrontEnd == saved.Program {
-		r.base = filepath.Dir(r.base)
-	}
-	return r.checkNotInFailure(r.args[0])
+	return r.locatePath()
 }
 
-// locatePath makes the saved path of a lab or a YAML file the argument.
-func (r *replay) locatePath(ctx context.Context) error {
+// locatePath finds a lab or a YAML file. Unless the user has named one, the saved path becomes the argument.
+func (r *replay) locatePath() error {
 	origin := r.failure.Origin
-	path := origin.LocalPath()
-	if path == "" {
-		return fmt.Errorf("cannot find %s here: run this in your checkout, or give the path after --",
-			cmp.Or(origin.Path, "the "+string(origin.FrontEnd)))
+	check := r.checkNotInFailure
+	if len(r.args) == 0 {
+		path := origin.LocalPath()
+		if path == "" {
+			return fmt.Errorf("cannot find %s here: run this in your checkout, or give the path after --",
+				cmp.Or(origin.Path, "the "+string(origin.FrontEnd)))
+		}
+		r.args = []string{path}
+		check = r.checkOwnCode
 	}
-	r.args = []string{path}
-	return r.checkOwnCode(ctx, path, "")
+
+	if origin.FrontEnd == saved.Program {
+		r.base = filepath.Dir(r.args[0])
+		return check(r.args[0])
+	}
+	r.base = r.args[0]
+	raft, err := lab.RaftDir(r.base)
+	if err != nil {
+		return err
+	}
+	return check(raft)
 }
 
 // locatePackage checks that the go command finds exactly the saved package.
 func (r *replay) locatePackage(ctx context.Context) error {
 	name := r.failure.Origin.Package
-	output, err := exec.CommandContext(ctx, "go", "list", "-e", "-find", "-json=ImportPath,Dir,Root", name).Output()
+	output, err := exec.CommandContext(ctx, "go", "list", "-e", "-find", "-json=ImportPath,Dir", name).Output()
 	if errors.Is(err, exec.ErrNotFound) {
 		return err
 	}
-	var found struct{ ImportPath, Dir, Root string }
+	var found struct{ ImportPath, Dir string }
 	if json.Unmarshal(output, &found) != nil || found.ImportPath != name || found.Dir == "" {
 		return fmt.Errorf("go list does not find the package %s here: run this in its module", name)
 	}
 	r.base = found.Dir
-	return r.checkOwnCode(ctx, found.Dir, found.Root)
+	if r.sharesTreeWith(found.Dir) { // A go.mod from the download could replace the package's dependencies.
+		r.workDir = found.Dir
+	}
+	return r.checkOwnCode(found.Dir)
 }
 
 // command returns the front end's command for the saved run. debug may be nil.
@@ -100,7 +108,8 @@ func (r *replay) command(ctx context.Context, debug *debugger.Request) (*exec.Cm
 	}
 
 	command := exec.CommandContext(ctx, words[0], words[1:]...)
-	command.Env = append(os.Environ(), r.request.Env())
+	command.Dir = r.workDir
+	command.Env = append(command.Environ(), r.request.Env())
 	command.Env = append(command.Env, terminal.RelayVar+"="+os.DevNull) // Only this process may draw on the terminal.
 	if debug != nil {
 		command.Env = append(command.Env, debug.Env())

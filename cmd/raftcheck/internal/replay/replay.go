@@ -34,6 +34,7 @@ type replay struct {
 	failure *saved.Failure // with the user's -change among its options
 	args    []string       // those after --
 	base    string         // the directory that has the regressions of the system under test
+	workDir string         // that of the front end, or "" for that of this process
 	out     string         // the new directory for the results, so that the saved ones stay as they are
 
 	debugFlags debugFlags

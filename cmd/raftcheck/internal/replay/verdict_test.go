@@ -50,10 +50,10 @@ func TestDownloadedCodeDoesNotRun(t *testing.T) {
 	require.NoError(t, results.Append("download"))
 	require.NoError(t, os.WriteFile("download/evil.yaml", nil, 0o666))
 	for want, origin := range map[string]saved.Origin{
-		"among the results": {FrontEnd: saved.Program, Path: "download/evil.yaml"},
-		"cannot find src":   {FrontEnd: saved.Lab, Path: "src"},
-		"node's command":    {FrontEnd: saved.Node},
-		"package std":       {FrontEnd: saved.GoTest, Package: "std"},
+		"never tested":    {FrontEnd: saved.Program, Path: "download/evil.yaml"},
+		"cannot find src": {FrontEnd: saved.Lab, Path: "src"},
+		"node's command":  {FrontEnd: saved.Node},
+		"package std":     {FrontEnd: saved.GoTest, Package: "std"},
 	} {
 		f := saved.Failure{Origin: origin, Tasks: []string{"a/B"}, Suite: "a", Scenario: "B", Property: rules.OneVote}
 		require.NoError(t, runfile.WriteDir("download/run", map[string][]byte{runfile.ReplayName: f.Encode()}))
