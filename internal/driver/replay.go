@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/results"
@@ -132,37 +132,59 @@ func firstDifference(first, second worker.Answer) string {
 	if first.Details.File.Dropped > 0 || second.Details.File.Dropped > 0 {
 		return "the traces differ, but they are too long to compare"
 	}
-	a, b := first.Details.Files[runfile.TraceName], second.Details.Files[runfile.TraceName]
+	a, b := first.Details.File.Events, second.Details.File.Events
 	return cmp.Or(compareTraces("first run:", a, "second run:", b), invisibleDifference)
 }
 
-const invisibleDifference = "the traces differ only in details that " + runfile.TraceName + " does not show"
+const invisibleDifference = "the traces differ only in details that cannot be compared event by event"
 
-// compareTraces describes the first difference between two trace.txt files, or returns "" if there is none.
-func compareTraces(labelA string, fileA []byte, labelB string, fileB []byte) string {
-	a, b := eventLines(fileA), eventLines(fileB)
-	for i := range min(len(a), len(b)) {
-		if sourceLine.ReplaceAllString(a[i], "") != sourceLine.ReplaceAllString(b[i], "") {
+// compareTraces describes the first difference between the events of two runs, or returns "" if there is none. Like the
+// hash of a trace, it ignores what the system printed.
+func compareTraces(labelA string, a []runfile.Event, labelB string, b []runfile.Event) string {
+	isPrinted := func(e runfile.Event) bool { return e.Kind == trace.Printed }
+	a = slices.DeleteFunc(slices.Clone(a), isPrinted)
+	b = slices.DeleteFunc(slices.Clone(b), isPrinted)
+	for i := range max(len(a), len(b)) {
+		if i == min(len(a), len(b)) || reproducible(a[i]) != reproducible(b[i]) {
 			return fmt.Sprintf("first difference at event %d\n    %-12s %s\n    %-12s %s",
-				i+1, labelA, a[i], labelB, b[i])
+				i+1, labelA, describeEvent(a, i), labelB, describeEvent(b, i))
 		}
 	}
 	return ""
 }
 
-// sourceLine matches the line number of a stall, which any edit may shift.
-var sourceLine = regexp.MustCompile(`\.go:\d+$`)
-
-// eventLine matches the first line of an event in trace.txt, and captures its kind.
-var eventLine = regexp.MustCompile(`(?m)^ *\d+\.\d+s  (\S+).*`)
-
-// eventLines returns the events in a trace.txt file, and then "ended". Like the hash of a trace, it ignores what the
-// system printed.
-func eventLines(file []byte) (lines []string) {
-	for _, match := range eventLine.FindAllStringSubmatch(string(file), -1) {
-		if match[1] != trace.Printed.String() {
-			lines = append(lines, strings.TrimSpace(match[0]))
-		}
+// reproducible returns an event without the fields that differ between executions of the same run.
+func reproducible(e runfile.Event) runfile.Event {
+	text := string([]rune(e.Text)) // JSON replaces invalid UTF-8 in the same way.
+	if e.Kind == trace.Stalled {   // Its text has a line number, which any edit may shift.
+		text = ""
 	}
-	return append(lines, "ended")
+	return runfile.Event{
+		At: e.At, Kind: e.Kind, From: e.From, To: e.To, Text: text, Index: e.Index, Term: e.Term, Leader: e.Leader,
+		Datagram: e.Datagram, Reply: e.Reply, Size: e.Size,
+	}
+}
+
+// describeEvent returns a line for the event at an index, which may be just after the last one.
+func describeEvent(events []runfile.Event, i int) string {
+	if i == len(events) {
+		return "ended"
+	}
+	e := events[i]
+	text, _, _ := strings.Cut(e.Text, "\n")
+	if e.Reply {
+		text += " reply"
+	}
+	if e.Datagram != "" {
+		text += fmt.Sprintf(" (%d bytes, %s)", e.Size, e.Datagram)
+	}
+
+	nodes := ""
+	switch {
+	case e.To >= 0:
+		nodes = fmt.Sprintf("%d→%d", e.From, e.To)
+	case e.From >= 0:
+		nodes = fmt.Sprint(e.From)
+	}
+	return strings.TrimSpace(fmt.Sprintf("%.6fs  %-8s %-4s %s", e.At.Seconds(), e.Kind, nodes, text))
 }

@@ -14,21 +14,24 @@ import (
 )
 
 func TestFirstDifference(t *testing.T) {
-	traced := func(hash string, events int, trace string) worker.Answer {
-		trace = strings.ReplaceAll(trace, " ", " 0.5s  ")
-		r := worker.Answer{Details: &worker.Details{Files: map[string][]byte{runfile.TraceName: []byte(trace)}}}
+	traced := func(hash string, events int, faults string) worker.Answer {
+		r := worker.Answer{Details: &worker.Details{}}
 		r.Trace, r.Events = hash, events
-		r.Details.File.Dropped = events - strings.Count(trace, "\n")
+		file := &r.Details.File
+		for _, text := range strings.Fields(faults) {
+			file.Events = append(file.Events, runfile.Event{Kind: trace.Fault, To: -1, Text: text})
+		}
+		file.Dropped = events - len(file.Events)
 		return r
 	}
-	first := traced("1", 3, " a\n b\n c\n")
+	first := traced("1", 3, "a b c")
 	for want, second := range map[string]worker.Answer{
-		"event 2\n    first run:   0.5s  b\n    second run:  0.5s  x":                   traced("2", 3, " a\n x\n c\n"),
-		"event 3\n    first run:   0.5s  c\n    second run:  ended":                     traced("2", 2, " a\n b\n"),
-		"the traces differ, but they are too long to compare":                           traced("2", 4, " b\n c\n"),
-		"the second run has the same trace (3 events) but passed, so the cause is not ": first,
+		"event 2\n    first run: .* b\n    second run: .* x$":                           traced("2", 3, "a x c"),
+		"event 3\n    first run: .* c\n    second run:  ended":                          traced("2", 2, "a b"),
+		"the traces differ, but they are too long to compare":                           traced("2", 4, "b c"),
+		"the second run has the same trace .3 events. but passed, so the cause is not ": first,
 	} {
-		require.Contains(t, firstDifference(first, second), want)
+		require.Regexp(t, want, firstDifference(first, second))
 	}
 	violates := first
 	violates.Failure = &rules.Failure{Property: rules.Progress}
@@ -36,19 +39,26 @@ func TestFirstDifference(t *testing.T) {
 }
 
 func TestComparisonIgnoresPrintedLines(t *testing.T) {
-	halted := trace.Event{Kind: trace.Halted}.String() + "\n"
-	printed := trace.Event{Kind: trace.Printed, Text: "two\nlines"}.String() + "\n"
-	require.Empty(t, compareTraces("a", []byte(halted), "b", []byte(printed+halted)))
-	require.NotEmpty(t, compareTraces("a", []byte(halted), "b", []byte(printed)))
+	halted := trace.Event{Kind: trace.Halted}
+	printed := trace.Event{Kind: trace.Printed, Text: "a line like an event:\n 0.5s  halt"}
+	require.Empty(t, compareTraces("a", eventsOf(halted), "b", eventsOf(printed, halted)))
+	require.NotEmpty(t, compareTraces("a", eventsOf(halted), "b", eventsOf(printed)))
 }
 
 func TestShiftedLinesLeaveATraceTheSame(t *testing.T) {
 	before := trace.Event{Kind: trace.Stalled, Text: "waited 1ms at raft.go:99"}
 	after := trace.Event{Kind: trace.Stalled, Text: "waited 1ms at raft.go:100"}
-	require.Empty(t, compareTraces("a", []byte(before.String()), "b", []byte(after.String())))
+	require.Empty(t, compareTraces("a", eventsOf(before), "b", eventsOf(after)))
 
 	var a, b trace.Log
 	a.Add(before)
 	b.Add(after)
 	require.Equal(t, a.Hash(), b.Hash())
+}
+
+func eventsOf(all ...trace.Event) (events []runfile.Event) {
+	for _, e := range all {
+		events = append(events, runfile.EventOf(e))
+	}
+	return events
 }

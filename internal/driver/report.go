@@ -27,6 +27,7 @@ func (s *task) reportProblem(text string) {
 func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool) {
 	// The answer comes from the implementation's process, so overwrite every field that is the driver's to set.
 	r.Report = ""
+	r.ReplayDir = ""
 	r.Divergence = ""
 	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)
 	r.Declaration = s.declaration(r.Run)
@@ -136,6 +137,7 @@ func (s *task) saveFiles(r *run, shown run) error {
 	}
 	r.Failure = shown.Failure
 	r.Replay = shown.Replay
+	r.ReplayDir = shown.ReplayDir
 	r.Report = filepath.Join(dir, runfile.ReportName)
 	return nil
 }
@@ -204,6 +206,7 @@ func filesOf(a worker.Answer, more ...markdown.Section) map[string][]byte {
 func runFileOf(a worker.Answer) *runfile.File {
 	f := a.Details.File
 	f.Replay = a.Replay
+	f.ReplayDir = a.ReplayDir
 	f.Test = a.Test
 	return &f
 }

@@ -23,6 +23,7 @@ func (s *task) writeDir(dir string, r *run, more ...markdown.Section) error {
 	// A student who reads a grade cannot access this directory, and needs the full command.
 	if r.Failure != nil && !s.plan.ResultsOnly {
 		r.Replay = s.reporter.Command(Replay{Dir: dir})
+		r.ReplayDir = dir
 	}
 	files := filesOf(r.Answer, more...)
 	if r.Failure == nil {
@@ -219,16 +220,12 @@ func divergence(dir string, f *saved.Failure, a worker.Answer) string {
 		return ""
 	}
 
-	before, err := runfile.ReadFile(filepath.Join(dir, runfile.TraceName))
-	now := a.Details.Files[runfile.TraceName]
-	if err != nil || len(now) == 0 {
+	now := a.Details.File
+	before, err := runfile.Read(filepath.Join(dir, runfile.Name))
+	if err != nil || len(before.Events) == 0 || len(now.Events) == 0 || before.Dropped > 0 || now.Dropped > 0 {
 		return unknown
 	}
-	file, err := runfile.Read(filepath.Join(dir, runfile.Name))
-	if err != nil || file.Dropped > 0 || a.Details.File.Dropped > 0 {
-		return unknown
-	}
-	difference := compareTraces("saved run:", before, "this run:", now)
+	difference := compareTraces("saved run:", before.Events, "this run:", now.Events)
 	if difference == "" && hasHashes {
 		return invisibleDifference
 	}

@@ -166,9 +166,7 @@ func parseLine(text []byte, dir string) (line Line, err error) {
 			return line, fmt.Errorf("want a report in a directory below %s, got %q", dir, run.Report)
 		}
 		run.Report = filepath.Join(dir, run.Report)
-		if run.Failure != nil {
-			run.Replay = runfile.Relocate(run.Replay, filepath.Dir(run.Report))
-		}
+		run.Replay = runfile.Relocate(run.Replay, run.ReplayDir, filepath.Dir(run.Report))
 	}
 	return line, nil
 }

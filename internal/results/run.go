@@ -39,6 +39,8 @@ type Run struct {
 	// relative, and below the directory of the file.
 	Report string `json:"report,omitempty"`
 	Replay string `json:"replay,omitempty"`
+	// ReplayDir is the directory that Replay named when it was written, or "" if it names none.
+	ReplayDir string `json:"replay_dir,omitempty"`
 	// Divergence says how a second run with the same seed differed. It is "" unless such a run has differed.
 	Divergence string `json:"unrepeated,omitempty"`
 

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/process"
 )
@@ -88,16 +89,17 @@ func ReadFile(path string) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// replayDir matches a command up to the directory of raftcheck replay, and captures that word.
-var replayDir = regexp.MustCompile(`^(?:'[^']*'|\\'|[^'])*? replay ((?:'[^']*'|\\'|[^ '])+)`)
-
-// Relocate returns a replay command for a run whose files are now in dir, such as after a download. A command that
-// names no directory stays as it is.
-func Relocate(command, dir string) string {
-	match := replayDir.FindStringSubmatchIndex(command)
+// Relocate returns the replay command of a run whose files have moved from oldDir to dir, such as by a download. oldDir
+// is "" for a command that names no directory, which stays as it is.
+func Relocate(command, oldDir, dir string) string {
 	dir, err := filepath.Abs(dir)
-	if match == nil || err != nil || !process.IsSimpleCommand(command) {
+	if oldDir == "" || err != nil {
 		return command
 	}
-	return command[:match[2]] + process.ShellQuote(dir) + command[match[3]:]
+	word := func(path string) string { return " " + process.ShellQuote(path) + " " }
+	moved := strings.Replace(command+" ", word(oldDir), word(dir), 1)
+	if !process.IsSimpleCommand(moved) { // A forged command can have oldDir within quotes, which would cancel ours.
+		return command
+	}
+	return strings.TrimSuffix(moved, " ")
 }

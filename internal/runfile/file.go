@@ -35,6 +35,8 @@ type File struct {
 	Replay         string         `json:"replay"`           // a command
 	Failure        *Failure       `json:"failure,omitempty"`
 	Moment         *Moment        `json:"moment,omitempty"`
+	// ReplayDir is the directory that Replay named when it was written, or "" if it names none.
+	ReplayDir string `json:"replay_dir,omitempty"`
 	// Messages is nil if no message was sent.
 	Messages *Messages `json:"messages,omitempty"`
 	Numbers  Numbers   `json:"numbers"`
@@ -199,8 +201,6 @@ func Read(path string) (*File, error) {
 	if f.Schema != Schema {
 		return nil, fmt.Errorf("runfile: %s: the schema is %q, want %q", path, f.Schema, Schema)
 	}
-	if f.Failure != nil {
-		f.Replay = Relocate(f.Replay, filepath.Dir(path))
-	}
+	f.Replay = Relocate(f.Replay, f.ReplayDir, filepath.Dir(path))
 	return &f, nil
 }

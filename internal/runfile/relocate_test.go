@@ -7,11 +7,12 @@ import (
 )
 
 func TestRelocate(t *testing.T) {
-	for command, want := range map[string]string{
-		"raftcheck replay /ci/a":                       "raftcheck replay '/my results'",
-		`'/a replay b' replay '/it'\''s here' -- node`: "'/a replay b' replay '/my results' -- node",
-		"raftcheck lab -seed=1 /lab":                   "raftcheck lab -seed=1 /lab",
+	for _, c := range []struct{ command, oldDir, want string }{
+		{"raftcheck replay /ci/a", "/ci/a", "raftcheck replay '/my;results'"},
+		{`'/a replay b' replay '/it'\''s here' -- node`, "/it's here", "'/a replay b' replay '/my;results' -- node"},
+		{"raftcheck run -seed=1 -- node replay log", "", "raftcheck run -seed=1 -- node replay log"},
+		{"echo ' /ci/a '", "/ci/a", "echo ' /ci/a '"},
 	} {
-		require.Equal(t, want, Relocate(command, "/my results"))
+		require.Equal(t, c.want, Relocate(c.command, c.oldDir, "/my;results"))
 	}
 }
