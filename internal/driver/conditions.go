@@ -78,8 +78,9 @@ func addFields(declared map[string]string, prefix string, description any) {
 type audit struct {
 	failure *saved.Failure
 	known   []raftiface.KnownIssue
-	doubts  []string // those that no further run can dispel
-	unseen  []string // the operations of the failed run that no run has completed since
+	doubts  []string     // those that no further run can dispel
+	unseen  []string     // the operations of the failed run that no run has completed since
+	counts  saved.Counts // of the replay and its variations
 }
 
 func (s *task) newAudit(f *saved.Failure, replay results.Run) *audit {
@@ -91,6 +92,8 @@ func (s *task) newAudit(f *saved.Failure, replay results.Run) *audit {
 
 // add examines a run that shows no violation.
 func (a *audit) add(r results.Run) {
+	const isSame = false
+	countVariation(&a.counts, r, isSame, saved.Passes(r, a.failure.Property) && a.failure.IsCheckedBy(r))
 	completed := saved.Operations(r)
 	a.unseen = slices.DeleteFunc(a.unseen, func(kind string) bool { return slices.Contains(completed, kind) })
 
@@ -112,8 +115,13 @@ func (a *audit) add(r results.Run) {
 
 // result returns [saved.Outcome.Doubts].
 func (a *audit) result() []string {
-	if len(a.unseen) == 0 {
-		return a.doubts
+	doubts := slices.Clone(a.doubts)
+	if before := a.failure.Before; len(doubts) == 0 && before.MayBeHiddenIn(a.counts) {
+		doubts = append(doubts, fmt.Sprintf("%d of %d runs miss their target state or have no verdict, "+
+			"but only %d of %d did before", a.counts.Unchecked, a.counts.Total(), before.Unchecked, before.Total()))
 	}
-	return append(slices.Clone(a.doubts), "no run completes these operations anymore: "+strings.Join(a.unseen, ", "))
+	if len(a.unseen) > 0 {
+		doubts = append(doubts, "no run completes these operations anymore: "+strings.Join(a.unseen, ", "))
+	}
+	return doubts
 }

@@ -141,3 +141,33 @@ func TestRegressionRepeatsItsConditions(t *testing.T) {
 	require.Contains(t, env[len(env)-1], `"First":5,"Seeds":3,"Choices":{"batch":"1"}`)
 	require.Equal(t, "the option batch was 1, and is now 2", shown.NotReached)
 }
+
+func TestFailuresThatBecomeUnchecked(t *testing.T) {
+	for _, end := range []func(*results.Run){
+		func(r *results.Run) { r.NotReached = "no leader" },
+		func(r *results.Run) { r.Failure = &rules.Failure{Property: rules.ResourceLimit} },
+	} {
+		for _, c := range []struct {
+			before   saved.Counts
+			every    int
+			isHidden bool
+		}{
+			{saved.Counts{Failed: 10, Passed: 19, Unchecked: 1}, 3, true},
+			{saved.Counts{Failed: 10, Passed: 19, Unchecked: 1}, 10, false},
+			{saved.Counts{Failed: 10, Passed: 2, Unchecked: 2}, 2, false},
+			{saved.Counts{Failed: 10, Passed: 700, Unchecked: 290}, 3, false},
+		} {
+			s, passed, f := savedTask(t)
+			f.Before = c.before
+			audit := s.newAudit(f, passed)
+			for i := range 50 {
+				r := passed
+				if i%c.every == 0 {
+					end(&r)
+				}
+				audit.add(r)
+			}
+			require.Equal(t, c.isHidden, len(audit.result()) > 0, "%+v", c)
+		}
+	}
+}

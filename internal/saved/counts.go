@@ -2,6 +2,7 @@ package saved
 
 import (
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -59,6 +60,28 @@ func (c Counts) PassesToConfirm() (passes int, ok bool) {
 		}
 	}
 	return 0, false
+}
+
+// MayBeHiddenIn reports whether so many more runs are unchecked now that they may be the ones that used to fail.
+func (c Counts) MayBeHiddenIn(now Counts) bool {
+	const (
+		minDeviations = 2       // of a two-proportion z-test
+		minHidden     = 1.0 / 3 // the part of the failure rate that the increase must account for
+	)
+	if c.Total() == 0 || now.Unchecked == 0 {
+		return false
+	}
+	share := func(part, total int) float64 { return float64(part) / float64(max(1, total)) }
+	unchecked := share(now.Unchecked, now.Total())
+
+	pooled := share(c.Unchecked+now.Unchecked, c.Total()+now.Total())
+	deviation := math.Sqrt(pooled * (1 - pooled) * (share(1, c.Total()) + share(1, now.Total())))
+	isSignificant := unchecked-share(c.Unchecked, c.Total()) > minDeviations*deviation
+
+	// After a real fix, the runs that failed miss their target state about as often as the others did.
+	ifFixed := share(c.Unchecked, c.Total()-c.Failed)
+	ifHidden := share(c.Unchecked+c.Failed, c.Total())
+	return isSignificant && unchecked > ifFixed+minHidden*(ifHidden-ifFixed)
 }
 
 // variationsToDetect returns how many variations a regression runs for a bug with these counts.
