@@ -19,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/report"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
@@ -132,6 +133,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	defer stopProgress()
 	batch := o.batch()
+	patterns := o.packages
 	tested, err := testedPackages(ctx, temp, o.packages, stderr)
 	if err != nil {
 		return err
@@ -167,6 +169,13 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	if o.cover {
 		passed := len(lines) == 0 && len(r.Problems) == 0 && r.Verdict() != results.Failed
 		lines = append(lines, o.reportCoverage(temp, passed)...)
+	}
+	if saved.SelectsAllRegressions(o.Run) && len(r.Problems) == 0 && r.Verdict() != results.Failed {
+		notes, err := idleRegressions(ctx, temp, patterns, r)
+		if err != nil {
+			return err
+		}
+		lines = append(lines, notes...)
 	}
 	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
 }

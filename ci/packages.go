@@ -13,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/saved"
 )
 
 // flagsPackage is the package that defines the flags -raft.….
@@ -86,4 +87,26 @@ func idlePackages(packages []string, r *results.Results) (all []results.Problem)
 		all = append(all, results.Problem{Where: name, Text: text})
 	}
 	return all
+}
+
+// idleRegressions returns a note for each regression that did not run, including those of packages without a test.
+func idleRegressions(
+	ctx context.Context, temp process.Temp, patterns []string, r *results.Results,
+) (notes []results.Line, err error) {
+	args := append([]string{"list", "-e", "-find", "-f={{.ImportPath}} {{.Dir}}"}, patterns...)
+	output, err := temp.Command(ctx, nil, "go", args...).Output()
+	if err != nil {
+		return nil, fmt.Errorf("go list: %w", err)
+	}
+	for line := range strings.Lines(string(output)) {
+		name, dir, _ := strings.Cut(strings.TrimSpace(line), " ")
+		var runs []results.Run
+		for _, run := range r.Runs {
+			if strings.HasPrefix(run.Test, name+" ") {
+				runs = append(runs, run)
+			}
+		}
+		notes = append(notes, saved.IdleRegressions(dir, runs)...)
+	}
+	return notes, nil
 }

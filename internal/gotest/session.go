@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -138,17 +139,30 @@ func (s *driverSession) Run(t *testing.T, suite scenario.Suite) {
 	s.record(t, results.Line{Finished: batch})
 }
 
+// claimedRegressions has the full subtest name of each regression whose scenario a session has.
+var claimedRegressions sync.Map
+
 // RunRegressions implements [session].
 func (s *driverSession) RunRegressions(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string) {
 	t.Helper()
 	if flags.Schedule != "" || flags.Change != "" || flags.each > 0 {
 		return
 	}
-	regressions, err := saved.Regressions(packageDir, suites, parentOf)
+	regressions, missing, err := saved.Regressions(packageDir, suites)
 	if err != nil {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: err.Error()})
 	}
+	t.Cleanup(func() { // Until then, another session of the same test may have the scenario.
+		for _, r := range missing {
+			_, isClaimed := claimedRegressions.Load(t.Name() + "/" + r.Name)
+			if !isClaimed && !t.Failed() && !t.Skipped() && path.Dir(r.Failure.Task()) == parentOf(r.Suite) {
+				s.reportProblem(t, results.Problem{Where: nameOf(t), Text: r.Err.Error()})
+			}
+		}
+	})
+
 	for _, r := range regressions {
+		claimedRegressions.Store(t.Name()+"/"+r.Name, true)
 		if len(selectScenarios(t, r.Suite, []scenario.Scenario{{Name: r.Name}})) == 0 {
 			continue
 		}

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
@@ -24,6 +24,8 @@ const (
 	RegressionsDir = "testdata/regressions"
 	// RegressionPrefix begins the name of each regression.
 	RegressionPrefix = "regression-"
+
+	scheduleExt = ".json"
 )
 
 // A Regression is a run that once failed, and that every test repeats with variations.
@@ -38,6 +40,8 @@ type Regression struct {
 	Variations int
 	// Failure is nil for a schedule alone.
 	Failure *Failure
+	// Err is nil unless the scenario is missing.
+	Err error
 }
 
 // notInName matches the characters of a file name that patterns or go test would treat specially.
@@ -45,42 +49,80 @@ var notInName = regexp.MustCompile(`[^\pL\pN_.-]`)
 
 // Regressions reads [RegressionsDir] below an absolute path. Each entry is the directory of a failure, or a schedule
 // NAME.json. It leaves out those for other suites, because the tests of several systems may share the directory.
-// parentOf returns the Go test whose subtests are the scenarios of a suite. It is nil for a subcommand.
-func Regressions(base string, suites []scenario.Suite, parentOf func(string) string) (all []Regression, err error) {
+// If a suite whose scenarios differ from test to test lacks that of a failure, the regression is among the missing.
+func Regressions(base string, suites []scenario.Suite) (all, missing []Regression, err error) {
 	dir := filepath.Join(base, RegressionsDir)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return nil, nil
+		return nil, nil, nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	for _, entry := range entries {
 		var r *Regression
 		path := filepath.Join(dir, entry.Name())
-		name, isSchedule := strings.CutSuffix(entry.Name(), ".json")
+		name := regressionName(entry)
 		switch {
+		case name == "":
 		case entry.Name() == runfile.ReplayName:
 			err = fmt.Errorf("want each failure in a directory of its own, but found %s", path)
-		case isSchedule:
+		case filepath.Ext(path) == scheduleExt:
 			r, err = regressionOfSchedule(path, suites)
-		case !entry.Type().IsRegular(): // a directory, or a link to one
-			r, err = regressionOfFailure(path, suites, parentOf)
+		default:
+			r, err = regressionOfFailure(path, suites)
 		}
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		if r != nil {
-			r.Name = RegressionPrefix + notInName.ReplaceAllString(name, "-")
+		if r == nil {
+			continue
+		}
+
+		r.Name = name
+		if r.Err != nil {
+			missing = append(missing, *r)
+		} else {
 			all = append(all, *r)
 		}
 	}
-	return all, nil
+	return all, missing, nil
+}
+
+// regressionName returns [Regression.Name] for an entry of [RegressionsDir], or "" for a file such as a README.
+func regressionName(entry fs.DirEntry) string {
+	name, isSchedule := strings.CutSuffix(entry.Name(), scheduleExt)
+	if !isSchedule && entry.Type().IsRegular() {
+		return ""
+	}
+	return RegressionPrefix + notInName.ReplaceAllString(name, "-")
+}
+
+// SelectsAllRegressions reports whether a value of -run is one of the documented ways to run all regressions.
+func SelectsAllRegressions(pattern string) bool {
+	return pattern == "" || pattern+"-" == RegressionPrefix
+}
+
+// IdleRegressions returns a note for each regression below base that is not among the runs. That is not an error,
+// because it may belong to a test that another command runs.
+func IdleRegressions(base string, runs []results.Run) (notes []results.Line) {
+	dir := filepath.Join(base, RegressionsDir)
+	entries, _ := os.ReadDir(dir) // Regressions reports an unreadable directory.
+	for _, entry := range entries {
+		name := regressionName(entry)
+		if name == "" || slices.ContainsFunc(runs, func(r results.Run) bool { return r.Scenario == name }) {
+			continue
+		}
+		note := fmt.Sprintf("%s did not run, because this command did not test its scenario. "+
+			"If no other one does, restore its test or delete %s", name, filepath.Join(dir, entry.Name()))
+		notes = append(notes, results.Line{Note: note})
+	}
+	return notes
 }
 
 // regressionOfFailure returns the regression in a directory, or nil if it belongs to another test.
-func regressionOfFailure(dir string, suites []scenario.Suite, parentOf func(string) string) (*Regression, error) {
+func regressionOfFailure(dir string, suites []scenario.Suite) (*Regression, error) {
 	f, err := Read(dir)
 	if err != nil {
 		return nil, err
@@ -96,12 +138,12 @@ func regressionOfFailure(dir string, suites []scenario.Suite, parentOf func(stri
 	sc, err := suites[i].Find(f.Scenario, f.Options.Schedule)
 	isStore := func(sc scenario.Scenario) bool { return sc.Store != nil }
 	differsByTest := f.Suite == scenario.OwnSuite || slices.ContainsFunc(suites[i].Scenarios, isStore)
-	isFromThisTest := parentOf != nil && path.Dir(f.Task()) == parentOf(f.Suite)
-	if err != nil && differsByTest && !isFromThisTest {
-		return nil, nil
-	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w; correct its %s, or delete the regression", dir, err, runfile.ReplayName)
+		err = fmt.Errorf("%s: %w; correct its %s, or delete the regression", dir, err, runfile.ReplayName)
+		if differsByTest {
+			return &Regression{Suite: f.Suite, Failure: f, Err: err}, nil
+		}
+		return nil, err
 	}
 	sc.Seed = cmp.Or(sc.Seed, &f.Seed)
 	return &Regression{

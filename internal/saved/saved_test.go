@@ -83,7 +83,7 @@ func TestRegressions(t *testing.T) {
 	save("program.json", schedule.Schedule{Replicas: 3, Clients: 2, Length: 1})
 	chaos := []scenario.Suite{{Name: "chaos", Scenarios: schedule.ForRafts(), Pinned: schedule.Raft.Scheduled}}
 
-	all, err := Regressions(base, chaos, nil)
+	all, _, err := Regressions(base, chaos)
 	require.NoError(t, err)
 	var got []string
 	for _, r := range all {
@@ -91,28 +91,14 @@ func TestRegressions(t *testing.T) {
 	}
 	require.Equal(t, []string{"regression-lost-vote Swarm 7 50", "regression-raft Schedule 3 20"}, got)
 
-	all, err = Regressions(base, []scenario.Suite{{Name: "election"}}, nil)
+	all, _, err = Regressions(base, []scenario.Suite{{Name: "election"}})
 	require.NoError(t, err)
 	require.Empty(t, all)
 
-	_, err = Regressions(base, []scenario.Suite{{Name: "chaos"}}, nil)
+	_, _, err = Regressions(base, []scenario.Suite{{Name: "chaos"}})
 	require.ErrorContains(t, err, "has no scenario Swarm")
 
 	save("broken.json", schedule.Schedule{})
-	_, err = Regressions(base, chaos, nil)
+	_, _, err = Regressions(base, chaos)
 	require.ErrorContains(t, err, "broken.json")
-}
-
-func TestRegressionOfRemovedScenario(t *testing.T) {
-	base := t.TempDir()
-	f := example()
-	f.Suite = scenario.OwnSuite
-	f.Tasks = []string{"TestOwn/Swarm"}
-	write(t, filepath.Join(base, RegressionsDir, "old"), f)
-	own := []scenario.Suite{{Name: scenario.OwnSuite}}
-
-	_, err := Regressions(base, own, func(string) string { return "TestOwn" })
-	require.ErrorContains(t, err, "has no scenario Swarm")
-	_, err = Regressions(base, own, func(string) string { return "TestOther" })
-	require.NoError(t, err)
 }

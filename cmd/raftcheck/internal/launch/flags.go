@@ -85,8 +85,8 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 			return err
 		}
 	}
-	if f.RegressionsBase != "" && f.Schedule == "" && f.Change == "" {
-		f.regressions, err = saved.Regressions(f.RegressionsBase, f.suites(), nil)
+	if f.hasRegressions() {
+		f.regressions, _, err = saved.Regressions(f.RegressionsBase, f.suites())
 		if err != nil {
 			return err
 		}
@@ -95,6 +95,19 @@ func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
 		return err
 	}
 	return f.openDir()
+}
+
+// hasRegressions reports whether regressions are among the scenarios to choose from.
+func (f *Flags) hasRegressions() bool {
+	return f.RegressionsBase != "" && f.Schedule == "" && f.Change == ""
+}
+
+// idleRegressions returns a note for each regression that should have run. A failure may have ended the test early.
+func (f *Flags) idleRegressions(r *results.Results) []results.Line {
+	if !f.hasRegressions() || !saved.SelectsAllRegressions(f.Run) || r.Verdict() == results.Failed {
+		return nil
+	}
+	return saved.IdleRegressions(f.RegressionsBase, r.Runs)
 }
 
 // checkSeeds sets the number of seeds where other flags imply it, and returns an error if they contradict it.

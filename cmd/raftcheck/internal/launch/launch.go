@@ -303,7 +303,7 @@ func (e *execution) finish(ctx context.Context, total int) (*results.Results, er
 		where := fmt.Sprintf("interrupted (%v)", context.Cause(ctx))
 		lines = append(lines, results.Line{Problem: &results.Problem{Where: where, Text: text}})
 	} else {
-		lines = append(lines, e.flags.unmet(r)...)
+		lines = slices.Concat(lines, e.flags.unmet(r), e.flags.idleRegressions(r))
 	}
 	for _, skipped := range e.target.Skipped {
 		lines = append(lines, results.Line{Skipped: &skipped})

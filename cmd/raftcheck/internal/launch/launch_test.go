@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -205,4 +206,23 @@ func TestScheduleIgnoresNoSeedFlag(t *testing.T) {
 		require.Equal(t, cli.NotChecked, exit, out)
 		require.Contains(t, out, "runs once, with its own seed")
 	}
+}
+
+func TestRegressionOfAnotherSuiteIsNoted(t *testing.T) {
+	f, _ := parse(t, "-o", t.TempDir())
+	f.RegressionsBase = t.TempDir()
+	failure := saved.Failure{
+		Origin: saved.Origin{FrontEnd: saved.Lab}, Tasks: []string{"gone/A"}, Suite: "gone", Scenario: "A",
+		Property: "One Vote",
+	}
+	dir := filepath.Join(f.RegressionsBase, saved.RegressionsDir, "old")
+	require.NoError(t, runfile.WriteDir(dir, map[string][]byte{runfile.ReplayName: failure.Encode()}))
+	require.NoError(t, f.Check(all))
+	f.chosen = nil // The note needs no runs.
+	defer f.Close()
+
+	var output strings.Builder
+	_, err := f.Execute(t.Context(), Target{Notes: func(*results.Results) []string { return nil }}, &output)
+	require.NoError(t, err)
+	require.Contains(t, output.String(), "regression-old did not run")
 }
