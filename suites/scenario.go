@@ -91,15 +91,18 @@ func RunScenarios(t *testing.T, impl raftiface.Implementation, scenarios ...Scen
 		t.Fatal("suites: RunScenarios wants at least one scenario, got none")
 	}
 	suite := scenario.Suite{Name: scenario.OwnSuite}
+	steps := map[string][]any{}
 	for i, sc := range scenarios {
 		if sc.Name == "" || sc.Claim == "" || sc.Run == nil {
 			t.Fatalf("suites: scenario %d (%q) needs a Name, a Claim and Run", i+1, sc.Name)
 		}
+		steps[sc.Name] = []any{sc.Run}
 		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{
 			Name: sc.Name, Claim: sc.Claim, Paper: t.Name(), Replicas: sc.Replicas, SnapshotEvery: sc.SnapshotEvery,
 			Needs: raftiface.Features{Snapshots: sc.SnapshotEvery > 0},
 			Run:   func(c *cluster.Cluster) { sc.Run(c) },
 		})
 	}
-	gotest.Test{System: scenario.Raft(impl), Catalog: catalog.Rafts()}.Run(t, suite)
+	functions := func(name string) []any { return steps[name] }
+	gotest.Test{System: scenario.Raft(impl), Catalog: catalog.Rafts(), Functions: functions}.Run(t, suite)
 }

@@ -32,6 +32,8 @@ type Plan struct {
 	InputFiles []string
 	// Description is nil or a struct with what a program or a service declares beyond [raftiface.Implementation].
 	Description any
+	// HashTest, if not nil, returns [saved.Failure.Test] for the task with an ID and the name of its scenario.
+	HashTest func(id, scenario string) map[string]string
 
 	// Processes is the number of workers that share the seeds of a scenario. 0 means the result of the function
 	// [Processes].

@@ -37,7 +37,7 @@ func (s *task) writeDir(dir string, r *run, more ...markdown.Section) error {
 	files[runfile.ReplayName] = saved.Failure{
 		Origin: s.plan.Origin, Tasks: r.ids, Suite: s.Suite, Scenario: s.Scenario.Name, First: r.first, Seed: r.Seed,
 		Options: s.options, Property: r.Failure.Property, Trace: r.Trace, Inputs: s.inputs(r.Run),
-		Choices: choices, Conditions: s.conditions(r.Run),
+		Choices: choices, Conditions: s.conditions(r.Run), Test: s.hashTest(),
 	}.Encode()
 	if s.options.Schedule != "" && files[runfile.ScheduleName] == nil {
 		schedule, err := os.ReadFile(s.options.Schedule)
@@ -47,6 +47,14 @@ func (s *task) writeDir(dir string, r *run, more ...markdown.Section) error {
 		files[runfile.ScheduleName] = schedule
 	}
 	return runfile.WriteDir(dir, files)
+}
+
+// hashTest returns [saved.Failure.Test].
+func (s *task) hashTest() map[string]string {
+	if s.plan.HashTest == nil {
+		return nil
+	}
+	return s.plan.HashTest(s.id, s.Scenario.Name)
 }
 
 // inputs returns [saved.Failure.Inputs] for a run.
@@ -85,6 +93,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 
 	o := &saved.Outcome{Run: r.Run, Output: output, Text: r.Details.Text, Before: f.Before}
 	o.ChangedInputs = f.ChangedInputs(s.inputs(r.Run))
+	o.ChangedTest = f.ChangedTest(s.hashTest())
 	o.Divergence = divergence(request.Dir, f, r.Answer)
 	failsAgain := r.Failure != nil && r.Failure.Property == f.Property
 	switch {

@@ -9,6 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/testsource"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
@@ -23,8 +24,19 @@ type Test struct {
 	ResultsOnly bool
 	// Catalog has further suites for the system under test, which need not run. Known issues may name their scenarios.
 	Catalog []scenario.Suite
+	// Functions, if not nil, returns [testsource.Test.Functions] for a scenario.
+	Functions func(scenario string) []any
 	// Adjust, if not nil, changes the plan that the flags ask for.
 	Adjust func(*driver.Plan)
+}
+
+// hash implements [driver.Plan.HashTest].
+func (test Test) hash(id, scenario string) map[string]string {
+	source := testsource.Test{Dir: packageDir, Name: id, Scenario: scenario}
+	if test.Functions != nil {
+		source.Functions = test.Functions(scenario)
+	}
+	return source.Hashes()
 }
 
 // A session runs the suites of a test, one after the other.

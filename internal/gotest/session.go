@@ -76,6 +76,7 @@ func (s *driverSession) newDriver(suites []scenario.Suite) (*driver.Driver, erro
 	plan.KeepPassed = s.artifacts != "" && testing.Verbose() && !flags.isolate
 	plan.Suites = slices.Concat(suites, s.test.Catalog)
 	plan.Description = s.test.System
+	plan.HashTest = s.test.hash
 	plan.Declare = driver.DeclareInGo
 	if s.test.Adjust != nil {
 		s.test.Adjust(&plan)

@@ -47,6 +47,9 @@ type Failure struct {
 	Inputs map[string]string `json:"inputs,omitempty"`
 	// Conditions are those under which the run failed.
 	Conditions Conditions `json:"conditions,omitzero"`
+	// Test has a hash of each part of the user's test, by names such as "the code of TestRaft". It is empty if the
+	// user wrote no test, as in a lab, or if its source was unavailable.
+	Test map[string]string `json:"test,omitempty"`
 	// Before counts the variations that ran while the code still had the bug.
 	Before Counts `json:"before"`
 }
@@ -133,4 +136,15 @@ func (f *Failure) ChangedInputs(now map[string]string) (changes []string) {
 		}
 	}
 	return changes
+}
+
+// ChangedTest names the parts of [Failure.Test] that were edited, added or removed.
+func (f *Failure) ChangedTest(now map[string]string) []string {
+	if len(f.Test) == 0 {
+		return nil
+	}
+	all := maps.Clone(f.Test)
+	maps.Copy(all, now)
+	isSame := func(name string) bool { return f.Test[name] == now[name] }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), isSame)
 }

@@ -69,6 +69,8 @@ type Outcome struct {
 	Divergence string
 	// ChangedInputs is the result of [Failure.ChangedInputs].
 	ChangedInputs []string
+	// ChangedTest is the result of [Failure.ChangedTest].
+	ChangedTest []string
 	// Doubts has the reasons for which passing runs say nothing about the failure.
 	Doubts []string
 	// Variation is the variation that failed although Run did not, or nil.
@@ -87,7 +89,8 @@ func (o *Outcome) Violation() *results.Run {
 	return o.Variation
 }
 
-// IsFixed reports whether no run shows a bug, and too many variations pass for that to be luck.
+// IsFixed reports whether no run shows a bug, and too many variations pass for that to be luck. With
+// ChangedTest, that only holds for the new test.
 func (o *Outcome) IsFixed() bool {
 	passes, ok := o.Before.PassesToConfirm()
 	showsNoBug := o.Now.Failed == 0 && o.Variation == nil && (o.Run.Failure == nil || o.Run.HasWarning())

@@ -35,6 +35,9 @@ func Run(t *testing.T, p programiface.Program) {
 
 	test := gotest.Test{
 		System: build(t, p, testing.CoverMode() != ""),
+		Functions: func(string) []any {
+			return []any{p.Args, p.Init, p.Env, p.Files, p.Connect, p.Generate, p.Model.Init, p.Model.Step}
+		},
 		Adjust: func(plan *driver.Plan) {
 			plan.DeterminismAdvice = "" // A program has its own deterministic runtime, and needs no raftcheck exact.
 			plan.LiveLogs = true

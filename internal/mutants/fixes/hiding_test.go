@@ -69,3 +69,20 @@ func TestHiddenBugs(t *testing.T) {
 	c.replay(cli.Passed, dir)
 	isInconclusive("One Vote is now ignored", dir, "--", "-raft.ignore=One Vote")
 }
+
+func TestEditedScenario(t *testing.T) {
+	testenv.Long(t, "builds a test several times")
+	c := newCheckout(t, systems[0], build(t))
+	const steps = "c.Commit(3); c.Crash(c.CheckOneLeader()); c.Commit(2)"
+	c.write("raft_test.go", fmt.Sprintf(ownTest, "First", steps))
+	c.setEdits(edit{"lastIndex >= r.log.lastIndex()", "lastIndex > r.log.lastIndex() || lastIndex == 0"})
+	dir := filepath.Dir(c.test(cli.Failed, "First").Runs[0].Report)
+	c.replay(cli.Failed, "-for=1m", dir)
+
+	c.write("raft_test.go", fmt.Sprintf(ownTest, "First", "c.Commit(3)"))
+	require.Regexp(t, `CHANGED TEST.*\n  the code of TestOwn\n`, c.run(cli.NotChecked, c.raftcheck, "replay", dir))
+
+	c.write("raft_test.go", fmt.Sprintf(ownTest, "First", "t.Log(1) // why\n"+steps)+"func TestNew(*testing.T) {}")
+	c.setEdits()
+	c.replay(cli.Passed, dir)
+}

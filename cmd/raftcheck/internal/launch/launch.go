@@ -64,6 +64,8 @@ type Target struct {
 	InputFiles []string
 	// Description is [driver.Plan.Description].
 	Description any
+	// Test is [saved.Failure.Test].
+	Test map[string]string
 	// Skipped has the scenarios that [Flags.Drop] removed, if users should know about them.
 	Skipped []results.Skipped
 	// Excludes, if not nil, reports whether to skip a scenario that the implementation could run, and why.
@@ -176,6 +178,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 	}
 	plan.Origin = e.target.Origin
 	plan.Description = e.target.Description
+	plan.HashTest = func(_, _ string) map[string]string { return e.target.Test }
 	plan.InputFiles = e.target.InputFiles
 	plan.RunsAll = e.target.RunsAll
 	plan.Cutoff = e.reporter.cutoff.reached

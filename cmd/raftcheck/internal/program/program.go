@@ -84,6 +84,10 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		return 0, nil
 	}
 
+	hashes, err := hashTest(name)
+	if err != nil {
+		return cli.NotChecked, err
+	}
 	f.Program = &suite
 	f.RegressionsBase = filepath.Dir(name)
 	defer f.Close()
@@ -97,6 +101,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		Origin:      saved.Origin{FrontEnd: saved.Program, Path: saved.RelativePath(name), LocalCode: name},
 		Args:        []string{name},
 		Description: setup.Program,
+		Test:        hashes,
 		InputFiles:  []string{name, setup.Binaries.Main},
 		Notes:       func(*results.Results) []string { return nil },
 	}, stdout)

@@ -70,6 +70,11 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 	case len(o.Doubts) > 0:
 		return cli.NotChecked, "INCONCLUSIVE: the replay passes, but this may only hide the bug:\n  " +
 			strings.Join(o.Doubts, "\n  ") + "\nUndo that and replay again, or run the whole test."
+	case o.IsFixed() && len(o.ChangedTest) > 0:
+		return cli.NotChecked, fmt.Sprintf("PASSES WITH A CHANGED TEST: %s, but you have changed:\n  %s\n"+
+			"If the bug was there, such as a wrong setting or a mistake in an adapter, you have fixed it.\n"+
+			"Otherwise the change may only hide the bug, so undo it and replay again.",
+			counts, strings.Join(o.ChangedTest, "\n  "))
 	case o.IsFixed():
 		return cli.Passed, fmt.Sprintf("FIXED: %s.\nTo keep it as a regression test, copy %s into %s.",
 			counts, r.request.Dir, filepath.Join(r.base, saved.RegressionsDir))

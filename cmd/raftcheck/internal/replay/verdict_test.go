@@ -33,6 +33,7 @@ func TestOnlyEvidenceConfirmsAFix(t *testing.T) {
 		"variation excused": {cli.NotChecked, func(o *outcome) { o.Now.Failed = 1 }},
 		"warning":           {cli.Passed, func(o *outcome) { o.Run = slow }},
 		"another test":      {cli.NotChecked, func(o *outcome) { o.Doubts = []string{"a rule is off"} }},
+		"edited test":       {cli.NotChecked, func(o *outcome) { o.ChangedTest = []string{"the client"} }},
 		"not reached":       {cli.NotChecked, func(o *outcome) { o.Now = saved.Counts{Passed: 3, Unchecked: 99} }},
 		"rare before":       {cli.NotChecked, func(o *outcome) { o.Before.Failed = 2 }},
 		"not measured":      {cli.NotChecked, func(o *outcome) { o.Before = saved.Counts{} }},

@@ -1,0 +1,128 @@
+package testsource
+
+import (
+	"fmt"
+	"go/ast"
+	"go/types"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var (
+	// harmlessCall matches the functions that only print, or that only concern package testing.
+	harmlessCall = regexp.MustCompile(`^(print(ln)?|(fmt|log)\.Print(f|ln)?|.+\.Logf|tb?\.(Log|Helper|Parallel))$`)
+	// plainName matches the names of subtests in which package testing changes only the spaces.
+	plainName = regexp.MustCompile(`^[\w .=-]+$`)
+	// descriptionFields identify a literal that describes a scenario or a system to raftcheck.
+	descriptionFields = []string{"Claim", "Make", "Connect"}
+	// ignoredFields are those of such a literal that are labels, or that a replay compares by their values.
+	ignoredFields = []string{"Name", "Version", "Claim", "Options", "Features", "Settings"}
+)
+
+// writeSyntax writes the parts of a syntax tree that can affect the run, and returns the names that they use.
+func (t Test) writeSyntax(w io.Writer, root ast.Node) (uses []string) {
+	ast.PreorderStack(root, nil, func(node ast.Node, stack []ast.Node) bool {
+		var parent ast.Node
+		if len(stack) > 0 {
+			parent = stack[len(stack)-1]
+		}
+		if t.isIrrelevant(node, parent) {
+			return false
+		}
+
+		fmt.Fprintf(w, "%d %T %v\n", len(stack), node, ownContent(node))
+		selector, _ := parent.(*ast.SelectorExpr)
+		if name, ok := node.(*ast.Ident); ok && (selector == nil || selector.Sel != name) {
+			uses = append(uses, name.Name)
+		}
+		// A replay keeps the value that Choose returned, and notices if it is no longer offered.
+		call, isCall := node.(*ast.CallExpr)
+		return !isCall || types.ExprString(call.Fun) != "raftiface.Choose"
+	})
+	return uses
+}
+
+// ownContent returns what distinguishes a node from others with the same type and children.
+func ownContent(node ast.Node) any {
+	switch node := node.(type) {
+	case *ast.Ident:
+		return node.Name
+	case *ast.BasicLit:
+		return node.Value
+	case *ast.BinaryExpr:
+		return node.Op
+	case *ast.UnaryExpr:
+		return node.Op
+	case *ast.AssignStmt:
+		return node.Tok
+	case *ast.IncDecStmt:
+		return node.Tok
+	case *ast.BranchStmt:
+		return node.Tok
+	case *ast.SliceExpr:
+		return node.Low == nil
+	}
+	return nil
+}
+
+// isIrrelevant reports whether a node is a log statement, a label, a known issue, or another scenario or subtest.
+func (t Test) isIrrelevant(node, parent ast.Node) bool {
+	switch node := node.(type) {
+	case *ast.ExprStmt:
+		call, ok := node.X.(*ast.CallExpr)
+		return ok && t.isIrrelevantCall(call)
+	case *ast.AssignStmt:
+		return len(node.Lhs) == 1 && strings.HasSuffix(types.ExprString(node.Lhs[0]), ".Known")
+	case *ast.KeyValueExpr:
+		has := func(name string) bool { return field(parent, name) != nil }
+		return slices.Contains(ignoredFields, types.ExprString(node.Key)) && slices.ContainsFunc(descriptionFields, has)
+	}
+	return t.isOtherScenario(node)
+}
+
+func (t Test) isIrrelevantCall(call *ast.CallExpr) bool {
+	const firstScenario = 2 // among the arguments of RunScenarios
+	function := types.ExprString(call.Fun)
+	switch {
+	case function == "t.Run" && len(call.Args) > 0:
+		name := stringOf(call.Args[0])
+		return plainName.MatchString(name) && !strings.Contains(t.Name, "/"+strings.ReplaceAll(name, " ", "_"))
+	case function == "suites.RunScenarios" && len(call.Args) > firstScenario:
+		mayRun := func(arg ast.Expr) bool { return !t.isOtherScenario(arg) }
+		return !slices.ContainsFunc(call.Args[firstScenario:], mayRun)
+	}
+	return harmlessCall.MatchString(function)
+}
+
+// isOtherScenario reports whether a node is the literal of a scenario with another name.
+func (t Test) isOtherScenario(node ast.Node) bool {
+	name := stringOf(field(node, "Name"))
+	return field(node, "Claim") != nil && name != "" && !strings.Contains(t.Scenario, name) // A loop may extend it.
+}
+
+// field returns the value of a field if the node is a composite literal that has it, and otherwise nil.
+func field(node ast.Node, name string) ast.Expr {
+	literal, ok := node.(*ast.CompositeLit)
+	if !ok {
+		return nil
+	}
+	for _, element := range literal.Elts {
+		if pair, ok := element.(*ast.KeyValueExpr); ok && types.ExprString(pair.Key) == name {
+			return pair.Value
+		}
+	}
+	return nil
+}
+
+// stringOf returns the value of a string literal, or "" for anything else.
+func stringOf(expr ast.Expr) string {
+	literal, ok := expr.(*ast.BasicLit)
+	if !ok {
+		return ""
+	}
+	value, _ := strconv.Unquote(literal.Value)
+	return value
+}

@@ -1,0 +1,86 @@
+package testsource
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const source = `package p
+
+const (
+	threshold = 10
+	unused    = 11
+)
+
+type client struct{}
+
+func (*client) get() string { return "linearizable" }
+
+var model = porcupine.Model{Step: func(state, in, out any) (bool, any) { return state == out, state }}
+
+func program(batch int) programiface.Program {
+	return programiface.Program{Name: "mine", Args: args(threshold, batch), Model: model, Connect: new(client).connect}
+}
+
+func TestA(t *testing.T) {
+	impl := wrap(program(12), raftiface.Choose(c, "n", 13))
+	t.Run("my case", func(t *testing.T) {
+		suites.RunScenarios(t, impl,
+			suites.Scenario{Name: "Mine", Claim: "holds", Run: func(c suites.Cluster) { c.Crash(all[1:]...) }},
+			suites.Scenario{Name: "Other", Claim: "too", Run: func(c suites.Cluster) { c.Commit(14) }})
+		// more
+	})
+}
+
+func TestB(t *testing.T) { use(unused, 15) }
+`
+
+func TestOnlyRelevantEditsChangeAHash(t *testing.T) {
+	test := Test{Dir: t.TempDir(), Name: "TestA/my_case/Mine", Scenario: "Mine"}
+	hashes := func(code string) map[string]string {
+		require.NoError(t, os.WriteFile(filepath.Join(test.Dir, "p_test.go"), []byte(code), 0o666))
+		return test.Hashes()
+	}
+	before := hashes(source)
+
+	for _, c := range []struct{ old, new, changed string }{
+		{"10", "10000", "threshold"},
+		{"linearizable", "local", "client"},
+		{"==", "!=", "model"},
+		{"12", "1", "TestA"},
+		{"Crash", "Connect", "TestA"},
+		{"[1:]", "[:1]", "TestA"},
+		{"11", "1", ""},
+		{"13", "13, 1", ""},
+		{"14", "1", ""},
+		{"15", "1", ""},
+		{"holds", "must hold", ""},
+		{`"mine", `, "\"ours\", // a comment\nOptions: known,\n", ""},
+		{"c.Crash", `t.Log("here"); c.Crash`, ""},
+		{"// more", "impl.Known = nil", ""},
+		{"// more", `t.Run("new", TestB)`, ""},
+		{"// more", `suites.RunScenarios(t, impl, suites.Scenario{Name: "New", Claim: "too"})`, ""},
+	} {
+		require.Contains(t, source, c.old)
+		now := hashes(strings.Replace(source, c.old, c.new, 1))
+		require.Len(t, now, len(before), c.new)
+		changed := ""
+		for name := range before {
+			if before[name] != now[name] {
+				changed += strings.TrimPrefix(name, "the code of ")
+			}
+		}
+		require.Equal(t, c.changed, changed, "%+v", c)
+	}
+}
+
+func TestFunctionsOutsideOfTestFiles(t *testing.T) {
+	var unset func()
+	hashes := Test{Dir: t.TempDir(), Functions: []any{stringOf, unset, nil}}.Hashes()
+	require.Len(t, hashes, 1)
+	require.Contains(t, hashes, "the code of stringOf")
+}
