@@ -13,5 +13,8 @@ require (
 require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
+	golang.org/x/sys v0.47.0 // indirect
 	golang.org/x/text v0.14.0 // indirect
 )
+
+tool github.com/raftcheck/raftcheck/cmd/raftcheck
