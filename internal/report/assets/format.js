@@ -43,8 +43,9 @@ raftcheck.format = (() => {
       text.split(" ").map((word, i) => [i > 0 && " ", el("span", {}, word)]),
     );
 
-  // command shows a command with a button that copies it.
+  // command shows a command with a button that copies it. Without a command, it shows nothing.
   function command(text) {
+    if (!text) return "";
     const copy = el(
       "button",
       {

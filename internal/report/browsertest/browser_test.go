@@ -237,3 +237,9 @@ func (b *browser) screenshot(name string) {
 	require.NoError(b.t, err)
 	require.NoError(b.t, os.WriteFile(filepath.Join(*screenshots, name+".png"), data, 0o666))
 }
+
+func TestFailureWithoutReplayCommand(t *testing.T) {
+	run := results.Run{Suite: "s", Scenario: "A", Signature: "a", Failure: &rules.Failure{Property: rules.OneVote}}
+	b := openLines(t, t.TempDir(), []results.Line{{Run: &run}})
+	require.Contains(t, get[string](b, `document.querySelector("main").innerText`), string(rules.OneVote))
+}
