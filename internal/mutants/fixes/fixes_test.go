@@ -141,9 +141,10 @@ func (c checkout) find(b bug) (dir string) {
 // summaryLine matches the lines of a replay that the test logs.
 var summaryLine = regexp.MustCompile(`(?m)^(  (replayed|diverged):|[A-Z]{5}).*`)
 
-func (c checkout) replay(exit int, args ...string) {
+func (c checkout) replay(exit int, args ...string) string {
 	output := c.run(exit, append([]string{c.raftcheck, "replay"}, args...)...)
 	c.t.Log(summaryLine.FindAllString(output, -1))
+	return output
 }
 
 // confirm replays a failure with the bug, with each irrelevant edit, and with the fix.
@@ -151,10 +152,15 @@ func (c checkout) confirm(b bug, dir string) {
 	c.setEdits(b.edit)
 	// The automatic measurement has a short time limit, so its counts depend on the machine.
 	c.replay(cli.Failed, "-for=5m", dir)
+	outputs := ""
 	for _, e := range c.irrelevant {
 		c.setEdits(b.edit, e)
-		c.replay(cli.Failed, dir)
+		outputs += c.replay(cli.Failed, dir)
 	}
+	if slices.Contains(hiddenByTiming, b.name) {
+		require.Contains(c.t, outputs, "The replay passes, but variation")
+	}
+
 	c.setEdits()
 	c.replay(cli.Passed, dir)
 }

@@ -24,6 +24,9 @@ type system struct {
 // before returns the edit that inserts code before a text.
 func before(text, code string) edit { return edit{text, code + text} }
 
+// hiddenByTiming names the bugs whose replay must pass after some irrelevant edit, so that only variations find them.
+var hiddenByTiming = []string{"CandidateVotesForRival", "ShorterLogWins", "OldTermCommitted"}
+
 var systems = []system{
 	{
 		name: "Raft", source: "raft", tests: "testdata/raft", file: "election.go",
@@ -35,8 +38,8 @@ var systems = []system{
 		bugs: []bug{
 			{"VoteNotSaved", "chaos/Swarm", edit{"args.CandidateID\n\t\tr.persist()", "args.CandidateID"}},
 			{"LongerLogWins", "chaos/Swarm", edit{"lastTerm != r.log.lastTerm()", "false"}},
-			{"LateVotes", "election/VotesOfEarlierTerms",
-				edit{"!r.acceptReply(args.Term, reply.Term, candidate)", "r.role != candidate"}},
+			{"CandidateVotesForRival", "chaos/Swarm", before("r.votedFor == id", "r.role == candidate || ")},
+			{"ShorterLogWins", "UnreliableChurn", edit{"return lastIndex >=", "return lastIndex+1 >="}},
 		},
 	},
 	{
@@ -47,8 +50,7 @@ var systems = []system{
 			before("var reply VoteReply", "time.Sleep(time.Microsecond)\n"),
 		},
 		bugs: []bug{
-			{"OldTermCommitted", "Figure8", edit{" && r.at(n).Term == r.disk.Term", ""}},
-			{"StaleAppendTruncates", "Unreliable", edit{"at <= r.last() && r.at(at).Term == e.Term", "e.Term < 0"}},
+			{"OldTermCommitted", "chaos/Swarm", edit{" && r.at(n).Term == r.disk.Term", ""}},
 			{"IndexPanic", "snapshot/", edit{"args.Prev >= r.disk.Base && ", ""}},
 		},
 	},
