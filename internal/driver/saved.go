@@ -161,7 +161,7 @@ func (s *task) topUp(ctx context.Context, request *saved.Request, o *saved.Outco
 	return cmp.Or(err, saved.SetBefore(request.Dir, counts))
 }
 
-// DefaultConfirmTime is how long a replay may run variations to confirm a fix, unless the user chooses a time.
+// DefaultConfirmTime is how long a replay usually may run variations to confirm a fix, unless the user chooses a time.
 const DefaultConfirmTime = 3 * time.Minute
 
 // minConfirmTime lets cheap variations continue beyond the necessary number, to catch a fix that only makes a bug rare.
@@ -169,10 +169,16 @@ const minConfirmTime = 2 * time.Second
 
 // confirm runs variations until one fails, enough have passed, or the time is over.
 func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, DefaultConfirmTime))
+	passes, canConfirm := f.Before.PassesToConfirm()
+	defaultLimit := DefaultConfirmTime
+	if passes == saved.MinVariations { // There is no cheaper way to a verdict, however slow the runs are.
+		defaultLimit = max(defaultLimit, o.TimeFor(passes))
+	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, defaultLimit))
 	defer cancel()
+
 	last := saved.MaxVariations
-	if _, canConfirm := f.Before.PassesToConfirm(); !canConfirm && limit == 0 {
+	if !canConfirm && limit == 0 {
 		last = saved.MinVariations
 	}
 

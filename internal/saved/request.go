@@ -81,6 +81,12 @@ type Outcome struct {
 	Before, Now Counts
 }
 
+// TimeFor returns a generous estimate of the real time that a number of variations takes.
+func (o *Outcome) TimeFor(variations int) time.Duration {
+	const margin = 2
+	return margin * time.Duration(variations) * o.Run.Wall
+}
+
 // Violation returns the run that has shown a bug, or nil.
 func (o *Outcome) Violation() *results.Run {
 	if o.Run.IsViolation() {

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/saved"
 )
 
@@ -57,7 +59,7 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 	case failed != nil && isChanged:
 		return cli.Failed, "STILL FAILS with these changes."
 	case failed != nil:
-		return cli.Failed, "STILL FAILS, " + describeRate(o.Before)
+		return cli.Failed, "STILL FAILS. " + r.describeRate(o)
 
 	case !passes && o.Run.Excuse != "":
 		return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the run ends with %s, which is excused (%s).",
@@ -79,31 +81,62 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 		return cli.Passed, fmt.Sprintf("FIXED: %s.\nTo keep it as a regression test, copy %s into %s.",
 			counts, r.request.Dir, filepath.Join(r.base, saved.RegressionsDir))
 	}
-	return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the replay passes; %s.\n%s", counts, advise(o))
+	return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the replay passes; %s.\n%s", counts, r.advise(o))
 }
 
 // describeRate continues the verdict on a replay that still fails.
-func describeRate(before saved.Counts) string {
-	// With fewer failures, confirming a fix takes several times as long as measuring more of them.
-	const minFailures = 5
-	text := fmt.Sprintf("and so did %d of %d variations.", before.Failed, before.Checked())
-	if before.Total() == 0 {
-		text = "and no variations have run yet."
+func (r *replay) describeRate(o *saved.Outcome) string {
+	text := fmt.Sprintf("When last measured, the bug showed in %d of %d variations.",
+		o.Before.Failed, o.Before.Checked())
+	if o.Before.Total() == 0 {
+		text = "No variations have run yet."
 	}
-	if before.Failed < minFailures {
-		text += "\nTo be able to confirm a fix, replay once with -for 2m before you edit the code."
+	if o.Before.Failed < usefulFailures {
+		text += fmt.Sprintf("\nTo be able to confirm a fix, replay once with %s before you edit the code.%s",
+			flagToMeasure(o), r.suggestShrunk())
 	}
 	return text
 }
 
 // advise says why passing runs do not confirm a fix, and what would.
-func advise(o *saved.Outcome) string {
-	const measure = "undo your edit, replay with -for 5m to measure the bug, and then try the edit again."
+func (r *replay) advise(o *saved.Outcome) string {
 	if o.Now.Failed > 0 {
 		return "That failure was excused or had no verdict, so the bug may only be hidden."
 	}
-	if passes, ok := o.Before.PassesToConfirm(); ok {
-		return fmt.Sprintf("To rule out luck, %d must pass. Allow more time with -for, or %s", passes, measure)
+
+	measure := fmt.Sprintf("undo your edit, replay with %s to measure the bug, and then try the edit again.%s",
+		flagToMeasure(o), r.suggestShrunk())
+	passes, ok := o.Before.PassesToConfirm()
+	if !ok {
+		return "That could be luck, because any edit changes the timing. To find out, " + measure
 	}
-	return "That could be luck, because any edit changes the timing. To find out, " + measure
+	text := fmt.Sprintf("To rule out luck, %d must pass. Replay with %s", passes, flagForRuns(o, passes))
+	if o.Before.IsWellMeasured() {
+		return text + "." + r.suggestShrunk()
+	}
+	return text + ", or " + measure
+}
+
+// usefulFailures is the number of failed variations below which confirming a fix takes several times as long as
+// measuring more of them.
+const usefulFailures = 5
+
+// flagToMeasure returns the -for flag with which to expect [usefulFailures] more. The rate is Laplace's estimate, which
+// also exists without a failure.
+func flagToMeasure(o *saved.Outcome) string {
+	return flagForRuns(o, usefulFailures*(o.Before.Checked()+2)/(o.Before.Failed+1))
+}
+
+// flagForRuns returns the -for flag that leaves time for a number of variations.
+func flagForRuns(o *saved.Outcome, runs int) string {
+	return fmt.Sprintf("-for %dm", o.TimeFor(runs)/time.Minute+1)
+}
+
+// suggestShrunk returns a further line if the failure has a smaller schedule, and otherwise "".
+func (r *replay) suggestShrunk() string {
+	dir := filepath.Join(r.request.Dir, runfile.ShrunkDir)
+	if _, err := saved.Read(dir); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("\nThe same failure in %s has fewer faults, so replaying that may be faster.", dir)
 }

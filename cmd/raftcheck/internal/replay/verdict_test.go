@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,6 +44,17 @@ func TestOnlyEvidenceConfirmsAFix(t *testing.T) {
 		r := replay{failure: &saved.Failure{Property: same.Property}}
 		exit, text := r.verdict(o)
 		require.Equal(t, c.exit, exit, "%s: %s", name, text)
+	}
+}
+
+func TestAdviceLeavesTimeForSlowRuns(t *testing.T) {
+	r := replay{failure: &saved.Failure{Property: rules.OneVote}}
+	for want, before := range map[string]saved.Counts{
+		"replay with -for 31m to measure":     {Passed: 1},
+		"20 must pass. Replay with -for 41m.": {Failed: 10},
+	} {
+		_, text := r.verdict(&saved.Outcome{Run: results.Run{Wall: time.Minute}, Before: before})
+		require.Contains(t, text, want)
 	}
 }
 
