@@ -89,14 +89,17 @@ func (r *Request) IsDue(node int, now time.Duration) bool {
 	return r != nil && node == r.Node && now >= r.At
 }
 
-// BuildFlags returns flags for the go command, which override earlier flags that strip a binary. r may be nil.
-func (r *Request) BuildFlags() []string {
+// BuildFlags returns flags for the go command, which override earlier flags that strip a binary. r may be nil. For an
+// unoptimized build, it calls ownPackages for the user's packages, which may also be outside of the main module.
+func (r *Request) BuildFlags(ownPackages func() []string) []string {
 	if r == nil {
 		return nil
 	}
 	flags := []string{"-ldflags=-compressdwarf=false"}
 	if r.Unoptimized {
-		flags = append(flags, "-gcflags=work=-N -l")
+		for _, pattern := range append(ownPackages(), "work") {
+			flags = append(flags, "-gcflags="+pattern+"=-N -l")
+		}
 	}
 	return flags
 }

@@ -222,7 +222,11 @@ func (c compiler) server(main, output string) error {
 		return err
 	}
 	flags = append(flags, buildFlags...)
-	flags = append(flags, debugger.Requested().BuildFlags()...)
+	debugFlags := debugger.Requested().BuildFlags(func() []string {
+		packages, _ := c.ownPackages(dir, target, flags) // The build reports the errors.
+		return packages
+	})
+	flags = append(flags, debugFlags...)
 	if c.race {
 		flags = append(flags, "-race")
 	}

@@ -25,12 +25,18 @@ func (b Binaries) CoverageDir() string {
 
 // coverFlags returns the flags that build a main package with coverage.
 func (c compiler) coverFlags(dir, target string, flags []string) ([]string, error) {
-	args := slices.Concat([]string{"list", "-deps", "-f", coverage.ListFormat}, flags, []string{target})
-	listing, err := c.run(dir, args...)
+	packages, err := c.ownPackages(dir, target, flags)
 	if err != nil {
 		return nil, err
 	}
-	return []string{"-cover", "-covermode=set", "-coverpkg=" + strings.Join(coverage.Packages(listing), ",")}, nil
+	return []string{"-cover", "-covermode=set", "-coverpkg=" + strings.Join(packages, ",")}, nil
+}
+
+// ownPackages returns the [coverage.Packages] of a main package.
+func (c compiler) ownPackages(dir, target string, flags []string) ([]string, error) {
+	args := slices.Concat([]string{"list", "-deps", "-f", coverage.ListFormat}, flags, []string{target})
+	listing, err := c.run(dir, args...)
+	return coverage.Packages(listing), err
 }
 
 // collectors maps the path of each binary with coverage to its *coverage.Collector. [Locate] adds the entries.

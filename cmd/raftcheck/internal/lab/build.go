@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/internal/coverage"
 	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/process"
@@ -111,7 +112,7 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 // build compiles the test.
 func (b *builder) build(ctx context.Context) (output []byte, err error) {
 	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", b.binary()}
-	args = append(args, debugger.Requested().BuildFlags()...)
+	args = append(args, debugger.Requested().BuildFlags(func() []string { return b.ownPackages(ctx) })...)
 	args = append(args, "./"+testPackage)
 	if b.cover {
 		args = append([]string{"-coverpkg=" + modulePath + "/..."}, args...)
@@ -141,6 +142,13 @@ func (b *builder) needsCgo(ctx context.Context) bool {
 	list.Env = append(list.Env, "CGO_ENABLED=1")
 	output, _ := list.Output() // The build has reported the errors.
 	return bytes.Contains(output, []byte("false"))
+}
+
+// ownPackages returns the packages of the checkout, and of the modules that it replaces with local directories.
+func (b *builder) ownPackages(ctx context.Context) []string {
+	list := b.goCommand(ctx, "list", "-e", "-deps", "-test", "-f", coverage.ListFormat, "./"+testPackage)
+	listing, _ := list.Output() // The build reports the errors.
+	return coverage.Packages(string(listing))
 }
 
 // outputOf runs a command and returns the end of what it has printed.

@@ -11,10 +11,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/lab"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/coverage"
 	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/process"
@@ -83,6 +85,20 @@ func (r *replay) locatePackage(ctx context.Context) error {
 	return r.checkOwnCode(found.Dir)
 }
 
+// ownPackages returns the [coverage.Packages] of a Go test.
+func (r *replay) ownPackages(ctx context.Context) []string {
+	args := []string{"list", "-e", "-deps", "-test", "-f", coverage.ListFormat}
+	for _, flag := range r.failure.Origin.Flags {
+		if strings.HasPrefix(flag, "-tags=") {
+			args = append(args, flag)
+		}
+	}
+	list := exec.CommandContext(ctx, "go", append(args, r.failure.Origin.Package)...)
+	list.Dir = r.workDir
+	listing, _ := list.Output() // The build reports the errors.
+	return coverage.Packages(string(listing))
+}
+
 // command returns the front end's command for the saved run. debug may be nil.
 func (r *replay) command(ctx context.Context, debug *debugger.Request) (*exec.Cmd, error) {
 	self, err := os.Executable()
@@ -100,7 +116,8 @@ func (r *replay) command(ctx context.Context, debug *debugger.Request) (*exec.Cm
 		if debug != nil { // go test strips a binary that it does not keep.
 			words = append(words, "-o="+r.binaryPath())
 		}
-		words = slices.Concat(words, debug.BuildFlags(), gotest.ReplayArgs(f, r.out), r.args)
+		debugFlags := debug.BuildFlags(func() []string { return r.ownPackages(ctx) })
+		words = slices.Concat(words, debugFlags, gotest.ReplayArgs(f, r.out), r.args)
 	} else {
 		pattern := regexp.QuoteMeta(f.Suite) + "/^" + regexp.QuoteMeta(f.Scenario) + "$"
 		flags := append([]string{"-run=" + pattern, fmt.Sprint("-seed=", f.Seed), "-o=" + r.out}, f.Options.Args("")...)

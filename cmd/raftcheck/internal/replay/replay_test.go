@@ -1,0 +1,28 @@
+package replay
+
+import (
+	"os"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/debugger"
+	"github.com/raftcheck/raftcheck/internal/saved"
+)
+
+func TestReplacedModuleIsNotOptimized(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, fstest.MapFS{
+		"go.mod":      {Data: []byte("module sim\ngo 1.21\nrequire a.test/lib v0.0.0\nreplace a.test/lib => ./lib\n")},
+		"sim_test.go": {Data: []byte("//go:build sim\n\npackage sim\nimport _ \"a.test/lib\"\n")},
+		"lib/go.mod":  {Data: []byte("module a.test/lib\n")},
+		"lib/lib.go":  {Data: []byte("package lib\n")},
+	}))
+	origin := saved.Origin{FrontEnd: saved.GoTest, Package: "sim", Flags: []string{"-short", "-tags=sim"}}
+	r := replay{workDir: dir, failure: &saved.Failure{Origin: origin, Tasks: []string{"Test"}}}
+
+	command, err := r.command(t.Context(), &debugger.Request{Unoptimized: true})
+	require.NoError(t, err)
+	require.Contains(t, command.Args, "-gcflags=a.test/lib=-N -l")
+}
