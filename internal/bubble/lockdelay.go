@@ -5,10 +5,12 @@ import (
 	"hash/fnv"
 	"path"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
@@ -80,6 +82,9 @@ func LockHook(
 		stepKinds = hooks.Delayed + 1
 		salts     = 4
 	)
+	debug := debugger.Requested()
+	isUnoptimized := debug != nil && debug.Unoptimized
+
 	return func(at hooks.Callers, point hooks.Point, state hooks.Step) hooks.Step {
 		passed, before := state/stepKinds, state%stepKinds
 		place := cachedLockPlace(at, point)
@@ -96,6 +101,9 @@ func LockHook(
 			return after
 		}
 
+		if isUnoptimized {
+			place = cachedLockPlace(skipLastWrapper(at), point)
+		}
 		actsOnState := point == hooks.BeforeLock || point == hooks.BeforeSend
 		place.Salt += uint64(passed % salts)
 		slept := delay(place, actsOnState && before == hooks.Locked)
@@ -104,6 +112,21 @@ func LockHook(
 		}
 		return after
 	}
+}
+
+// skipLastWrapper replaces the last of the calling goroutine's return addresses, if it is in a wrapper, with that in
+// the wrapper's caller. Without optimizations, package sync takes two of the four addresses, and runtime.deferreturn
+// comes between a deferred closure and its function. The salt would then lack that function, so the run would have
+// other delays than that of the optimized build.
+func skipLastWrapper(at hooks.Callers) hooks.Callers {
+	const last = len(at) - 1
+	var buffer [16]uintptr
+	stack := buffer[:runtime.Callers(0, buffer[:])] // without wrappers
+	i := slices.Index(stack, at[last-1])
+	if i >= 0 && i+1 < len(stack) && !slices.Contains(stack, at[last]) {
+		at[last] = stack[i+1]
+	}
+	return at
 }
 
 // lockPlaceOf builds a LockPlace from the first two frames outside package sync: the function that locks, and its
