@@ -28,7 +28,9 @@ func (r *replay) describe(o *saved.Outcome) string {
 		field("warning:", change)
 	}
 	field("report:", o.Run.Report)
-	field("output:", r.outputPath())
+	for _, path := range r.outputFiles(o.Run) {
+		field("output:", path)
+	}
 
 	if v := o.Variation; v != nil {
 		fmt.Fprintf(&b, "\nThe replay passes, but variation %d, which only has other timing, does not:\n", v.Variation)

@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/debugger"
@@ -140,7 +141,8 @@ func (r *replay) execute(ctx context.Context, debug *debugger.Request, stderr io
 		reason := cmp.Or(context.Cause(ctx), ended, fmt.Errorf("%s was skipped or does not exist", r.failure.Task()))
 		return nil, fmt.Errorf("the failure did not run (%w):\n%s", reason, output.String())
 	}
-	if err := os.WriteFile(r.outputPath(), []byte(outcome.Output), 0o666); err != nil {
+	printed := strings.TrimSuffix(outcome.Output, "PASS\n") // Package testing ends with this, even if the run fails.
+	if err := os.WriteFile(r.outputPath(), []byte(printed), 0o666); err != nil {
 		return nil, err
 	}
 	return outcome, nil
@@ -152,6 +154,16 @@ func (r *replay) progress() string {
 		return "the replay has ended; running its variations"
 	}
 	return "building and running your code"
+}
+
+// outputFiles returns the files that have anything that the user's code has printed or logged in a run.
+func (r *replay) outputFiles(run results.Run) []string {
+	dir := filepath.Dir(run.Report)
+	paths := []string{r.outputPath(), filepath.Join(dir, runfile.LogName), filepath.Join(dir, runfile.ClientLogName)}
+	return slices.DeleteFunc(paths, func(path string) bool {
+		info, err := os.Stat(path)
+		return err != nil || info.Size() == 0
+	})
 }
 
 // outputPath returns the file for what the replay's process has printed.

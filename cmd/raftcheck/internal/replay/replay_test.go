@@ -2,12 +2,14 @@ package replay
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/debugger"
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/saved"
 )
 
@@ -25,4 +27,11 @@ func TestReplacedModuleIsNotOptimized(t *testing.T) {
 	command, err := r.command(t.Context(), &debugger.Request{Unoptimized: true})
 	require.NoError(t, err)
 	require.Contains(t, command.Args, "-gcflags=a.test/lib=-N -l")
+}
+
+func TestOnlyFilesWithOutputAreNamed(t *testing.T) {
+	r := replay{out: t.TempDir()}
+	require.NoError(t, os.CopyFS(r.out, fstest.MapFS{"output.log": {}, "run/replicas.log": {Data: []byte("hello")}}))
+	run := results.Run{Report: filepath.Join(r.out, "run/report.md")}
+	require.Equal(t, []string{filepath.Join(r.out, "run/replicas.log")}, r.outputFiles(run))
 }
