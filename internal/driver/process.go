@@ -81,7 +81,7 @@ func (s *task) runWorker(ctx context.Context, p workerSpec, got func(worker.Answ
 		close(ended)
 	}()
 
-	err = readAnswers(answers, ended, silenceFactor*s.WallTimeout(), s.observing(got), cancel)
+	err = readAnswers(answers, ended, silenceFactor*s.WallTimeout(), s.observing(p.job, got), cancel)
 	if err != nil {
 		cancel(err)
 		<-ended
@@ -118,19 +118,6 @@ func startWithJob(command *exec.Cmd, job worker.Job) (*os.File, error) {
 		return nil, err
 	}
 	return r, nil
-}
-
-// observing returns a function that passes activities to [Workers.Observe], and all other answers to got.
-func (s *task) observing(got func(worker.Answer) error) func(worker.Answer) error {
-	return func(a worker.Answer) error {
-		if a.Activity == nil {
-			return got(a)
-		}
-		if s.workers.Observe != nil {
-			s.workers.Observe(*a.Activity)
-		}
-		return nil
-	}
 }
 
 // commandFor returns the command of a worker process, without its job.

@@ -22,12 +22,12 @@ func (s *task) replay(ctx context.Context, failed run, shrinks bool) (run, strin
 	alone := s.alone(failed.Answer)
 	second, err := s.rerun(ctx, alone, shrinks)
 	switch {
+	case err == nil && isSame(second, failed.Answer): // An interrupt may have ended the shrinking.
+		return s.alone(second), ""
 	case ctx.Err() != nil:
 		return alone, "not tried: interrupted"
 	case err != nil:
 		return alone, fmt.Sprintf("not replayed: the second run ended its process (%v)", err)
-	case isSame(second, failed.Answer):
-		return s.alone(second), ""
 	}
 
 	if !failed.isAlone() {

@@ -83,6 +83,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 		return err
 	}
 	s.choices = f.Choices
+	s.workers.Observe = request.Observe
 	r, output, err := s.runSaved(ctx, f)
 	if err != nil {
 		return err

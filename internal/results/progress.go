@@ -32,6 +32,7 @@ type Progress struct {
 	signatures []string            // the failures that have been announced
 	runs       int                 // the number of finished runs
 	failed     int                 // the number of finished runs whose failure counts
+	found      []Run               // the failed runs that are still being analyzed, which runs and failed leave out
 	activities map[string]Activity // the latest activity of each scenario
 }
 
@@ -39,16 +40,36 @@ type Progress struct {
 type Activity struct {
 	Scenario string // with its suite
 	Seed     uint64
-	Virtual  time.Duration
-	// IsRerun means that the seed has failed, and that this run confirms or shrinks the failure.
-	IsRerun bool `json:",omitempty"`
+	Virtual  time.Duration // after the first run, 0 may mean that it is not known
+	Phase    Phase         `json:",omitempty"`
+	// Variation is the number of the run in the phase Varying.
+	Variation int `json:",omitempty"`
 }
+
+// A Phase says why a seed runs.
+type Phase int
+
+// A seed that fails goes through these phases in order.
+const (
+	FirstRun Phase = iota
+	Repeating
+	Shrinking
+	Varying
+)
 
 // String describes the activity without its scenario.
 func (a Activity) String() string {
-	text := fmt.Sprintf("seed %d at %.1fs of virtual time", a.Seed, a.Virtual.Seconds())
-	if a.IsRerun {
-		text += " (rerun of a failure)"
+	text := fmt.Sprint("seed ", a.Seed)
+	switch a.Phase {
+	case Repeating:
+		text = "repeating " + text
+	case Shrinking:
+		text = "shrinking " + text
+	case Varying:
+		text = fmt.Sprintf("variation %d of %s", a.Variation, text)
+	}
+	if a.Virtual > 0 || a.Phase == FirstRun {
+		text += fmt.Sprintf(" at %.1fs of virtual time", a.Virtual.Seconds())
 	}
 	return text
 }
@@ -60,7 +81,10 @@ func (p *Progress) Observe(a Activity) {
 	if p.activities == nil {
 		p.activities = map[string]Activity{}
 	}
-	p.activities[a.Scenario] = a
+	// Later seeds may run in parallel, but their results wait for the analysis of a failure.
+	if a.Phase != FirstRun || p.activities[a.Scenario].Phase == FirstRun {
+		p.activities[a.Scenario] = a
+	}
 }
 
 // Add counts a line.
@@ -79,8 +103,11 @@ func (p *Progress) Add(line Line) {
 	case line.Omitted != nil:
 		p.ended[line.Omitted.Scenario] = true
 	case line.Found != nil:
+		p.found = append(p.found, *line.Found)
 		p.announce(*line.Found)
 	case run != nil:
+		p.found = slices.DeleteFunc(p.found, run.same)
+		delete(p.activities, run.Name())
 		p.runs++
 		if run.Failed() {
 			p.failed++
@@ -117,7 +144,7 @@ func (p *Progress) String() string {
 	if p.runs == 0 && len(p.running) == 0 {
 		return "no scenario has begun; builds and other tests come first. A first build compiles the standard library"
 	}
-	text := fmt.Sprintf("%s, %d failed", plural(p.runs, "run"), p.failed)
+	text := fmt.Sprintf("%s, %d failed", plural(p.runs+len(p.found), "run"), p.failed+len(p.found))
 	if p.Total > 0 {
 		text = fmt.Sprintf("%d of %s; %s", len(p.ended), plural(p.Total, "scenario"), text)
 	}

@@ -36,3 +36,17 @@ func TestOnlyTheFirstFailureIsAnnouncedInFull(t *testing.T) {
 	}
 	require.Regexp(t, `(?s)first fact.*report: /results/a/report.md.*replay: again\nfailed: .*second\n$`, news.String())
 }
+
+func TestFailureCountsWhileItIsAnalyzed(t *testing.T) {
+	var p Progress
+	failed := &Run{Suite: "s", Scenario: "A", Seed: 1, Failure: &rules.Failure{}}
+	p.Add(Line{Started: &Batch{Scenario: "s/A"}})
+	p.Add(Line{Found: failed})
+	p.Observe(Activity{Scenario: "s/A", Seed: 1, Phase: Shrinking})
+	p.Observe(Activity{Scenario: "s/A", Seed: 2})
+	require.Equal(t, "1 run, 1 failed; running s/A, shrinking seed 1", p.String())
+
+	p.Add(Line{Run: failed})
+	p.Observe(Activity{Scenario: "s/A", Seed: 2})
+	require.Equal(t, "1 run, 1 failed; running s/A, seed 2 at 0.0s of virtual time", p.String())
+}

@@ -20,6 +20,8 @@ type Request struct {
 	For time.Duration
 	// OutcomePath is where the front end writes the [Outcome].
 	OutcomePath string
+	// ActivityPath is where it keeps its latest [results.Activity] until then.
+	ActivityPath string
 }
 
 // Env returns the entry of the environment that passes the request to a front end.
@@ -39,6 +41,21 @@ func Requested() (*Request, error) {
 		return nil, fmt.Errorf("%s: want a request as JSON, got %q: %w", requestVar, text, err)
 	}
 	return r, nil
+}
+
+// Observe publishes what the front end is doing.
+func (r Request) Observe(a results.Activity) {
+	data, _ := json.Marshal(a)                    // It has only strings and numbers.
+	_ = os.WriteFile(r.ActivityPath, data, 0o666) // Progress is not worth an error.
+}
+
+// Activity returns what [Request.Observe] has published. It fails before the first call, and may fail during one.
+func (r Request) Activity() (a results.Activity, err error) {
+	data, err := os.ReadFile(r.ActivityPath)
+	if err == nil {
+		err = json.Unmarshal(data, &a)
+	}
+	return a, err
 }
 
 // Answer writes the outcome of the request.

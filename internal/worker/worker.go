@@ -43,7 +43,6 @@ type Worker struct {
 	watch      func(trace.Event) // see [Job.StreamEvents]
 	without    sim.Omissions     // the faults and delays that a search leaves out
 	searchTime time.Duration     // see [Job.SearchTime]
-	isRerun    bool              // see [Job.IsReplay]
 	choices    map[string]string // see [Job.Choices]
 
 	clientPrinted func(time.Duration, string) // see [sim.Config.ClientPrinted]
@@ -94,7 +93,6 @@ func (w Worker) Run(ctx context.Context, job Job) iter.Seq[Answer] {
 
 // runVariations runs a job with [Job.LastVariation].
 func (w Worker) runVariations(job Job, yield func(Answer) bool) {
-	w.isRerun = true
 	quota := Quota{}
 	for ; job.Variation <= job.LastVariation; job.Variation++ {
 		if !yield(w.runFirstTime(job, job.First, quota)) {
@@ -134,7 +132,6 @@ func (w Worker) runFirstTime(job Job, seed uint64, quota Quota) Answer {
 // follows. These runs may end the process, so the first answer does not wait for them.
 func (w Worker) replay(job Job, seed uint64, yield func(Answer) bool) {
 	w.searchTime = job.SearchTime
-	w.isRerun = true
 	e := w.Execute(job.Options, seed, withContents)
 	a := e.Answer()
 	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure, seed) == ""
@@ -275,7 +272,7 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 	var progress func(time.Duration)
 	if w.Observe != nil && sc.Program != nil {
 		progress = func(now time.Duration) {
-			w.Observe(results.Activity{Scenario: w.name, Seed: seed, Virtual: now, IsRerun: w.isRerun})
+			w.Observe(results.Activity{Scenario: w.name, Seed: seed, Virtual: now})
 		}
 	}
 	return w.system.Play(w.t, sc, sim.Config{

@@ -299,10 +299,7 @@ func (e *execution) finish(ctx context.Context, total int) (*results.Results, er
 	}
 	lines := []results.Line{{Finished: e.batch}}
 	if ctx.Err() != nil {
-		text := fmt.Sprintf("%d of %s did not run", total-len(r.Rows()), count(total, "scenario"))
-		if len(r.Rows()) == total {
-			text = "each scenario ran, but not with all its seeds"
-		}
+		text := describeInterrupt(r, total)
 		where := fmt.Sprintf("interrupted (%v)", context.Cause(ctx))
 		lines = append(lines, results.Line{Problem: &results.Problem{Where: where, Text: text}})
 	} else {
@@ -318,6 +315,20 @@ func (e *execution) finish(ctx context.Context, total int) (*results.Results, er
 		return nil, err
 	}
 	return results.Read(e.flags.Out)
+}
+
+// describeInterrupt says what is missing from the results of an interrupted command with this many scenarios.
+func describeInterrupt(r *results.Results, total int) string {
+	isScenario := func(b results.Batch) bool { return b.Scenario != "" }
+	switch {
+	case len(r.Rows()) < total:
+		return fmt.Sprintf("%d of %s did not run", total-len(r.Rows()), count(total, "scenario"))
+	case slices.ContainsFunc(r.Unfinished, isScenario) || len(r.Omitted) > 0:
+		return "each scenario ran, but not with all its seeds"
+	case len(r.Groups()) > 0:
+		return "all seeds ran, but the analysis of a failure may be incomplete"
+	}
+	return "each scenario ran"
 }
 
 // reportCoverage writes the coverage profile if the target has one, and returns the notes about it.

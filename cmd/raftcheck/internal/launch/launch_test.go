@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cli"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -225,4 +226,12 @@ func TestRegressionOfAnotherSuiteIsNoted(t *testing.T) {
 	_, err := f.Execute(t.Context(), Target{Notes: func(*results.Results) []string { return nil }}, &output)
 	require.NoError(t, err)
 	require.Contains(t, output.String(), "regression-old did not run")
+}
+
+func TestInterruptAfterTheLastSeed(t *testing.T) {
+	batch := &results.Batch{Scenario: "s/A"}
+	lines := []results.Line{{Started: batch}, {Run: &results.Run{Failure: &rules.Failure{Property: rules.OneVote}}}}
+	require.Contains(t, describeInterrupt(results.Of(lines...), 1), "not with all its seeds")
+	lines = append(lines, results.Line{Finished: batch})
+	require.Contains(t, describeInterrupt(results.Of(lines...), 1), "all seeds ran")
 }

@@ -121,6 +121,8 @@ func (r *replay) execute(ctx context.Context, debug *debugger.Request, stderr io
 		return nil, err
 	}
 	r.request.OutcomePath = filepath.Join(r.out, "outcome.json")
+	r.request.ActivityPath = filepath.Join(r.out, "activity.json")
+	defer os.Remove(r.request.ActivityPath)
 	command, err := r.command(ctx, debug)
 	if err != nil {
 		return nil, err
@@ -131,7 +133,7 @@ func (r *replay) execute(ctx context.Context, debug *debugger.Request, stderr io
 
 	stopProgress := func() {}
 	if !debug.HasSession() { // Otherwise the terminal belongs to the debugger.
-		stopProgress = terminal.ShowProgress(stderr, r.progress)
+		stopProgress = terminal.ShowProgress(stderr, r.progress())
 	}
 	ended := command.Run() // The outcome decides, because the front end does not know what confirms a fix.
 	stopProgress()
@@ -148,12 +150,15 @@ func (r *replay) execute(ctx context.Context, debug *debugger.Request, stderr io
 	return outcome, nil
 }
 
-// progress says what the front end is doing.
-func (r *replay) progress() string {
-	if all, err := results.Read(r.out); err == nil && len(all.Runs) > 0 {
-		return "the replay has ended; running its variations"
+// progress returns a function that says what the front end is doing.
+func (r *replay) progress() func() string {
+	text := "building your code"
+	return func() string {
+		if activity, err := r.request.Activity(); err == nil {
+			text = activity.String()
+		}
+		return text
 	}
-	return "building and running your code"
 }
 
 // outputFiles returns the files that have anything that the user's code has printed or logged in a run.

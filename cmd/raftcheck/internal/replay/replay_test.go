@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,4 +35,12 @@ func TestOnlyFilesWithOutputAreNamed(t *testing.T) {
 	require.NoError(t, os.CopyFS(r.out, fstest.MapFS{"output.log": {}, "run/replicas.log": {Data: []byte("hello")}}))
 	run := results.Run{Report: filepath.Join(r.out, "run/report.md")}
 	require.Equal(t, []string{filepath.Join(r.out, "run/replicas.log")}, r.outputFiles(run))
+}
+
+func TestProgress(t *testing.T) {
+	r := replay{request: saved.Request{ActivityPath: filepath.Join(t.TempDir(), "activity")}}
+	describe := r.progress()
+	require.Equal(t, "building your code", describe())
+	r.request.Observe(results.Activity{Seed: 7, Virtual: time.Second, Phase: results.Varying, Variation: 3})
+	require.Equal(t, "variation 3 of seed 7 at 1.0s of virtual time", describe())
 }
