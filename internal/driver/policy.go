@@ -30,12 +30,12 @@ func share(defaultSeeds int) time.Duration {
 }
 
 // Each divides a total time among the scenarios that ran in r, and returns the resulting [Plan.Each]. It returns 0,
-// which means no further seeds, if no time is left, nothing ran, or something failed.
+// which means no further seeds, if no time is left, nothing that ran has further seeds, or something failed.
 func Each(r *results.Results, total time.Duration) time.Duration {
 	var shares time.Duration
 	seen := map[string]bool{}
 	for _, run := range r.Runs {
-		if !seen[run.Test] {
+		if !seen[run.Test] && !run.IsOnlySeed {
 			seen[run.Test] = true
 			shares += share(run.DefaultSeeds)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"path/filepath"
 	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/results"
@@ -40,6 +41,7 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
 		if r.Failed() || shown.NotReached != "" && r.NotReached == "" {
 			shown = r
 		}
+		shown.Variations = r.Variation
 		if r.Failed() {
 			break
 		}
@@ -50,6 +52,23 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
 		shown.NotReached = cmp.Or(s.auditRegression(runs), shown.NotReached)
 	}
 	return shown, nil
+}
+
+// isSavedFailure reports whether a failed run violates the property for which the task's regression was saved. The
+// user knows that failure, so it is neither shrunk nor measured again.
+func (s *task) isSavedFailure(failed results.Run) bool {
+	if s.regression == nil || s.regression.Failure == nil {
+		return false
+	}
+	return failed.Failure.Property == s.regression.Failure.Property
+}
+
+// inheritCounts stores the regression's failure rate beside the report of a run, if that is exactly the saved run.
+// Otherwise the code has changed, and the bug may have become rarer.
+func (s *task) inheritCounts(failed results.Run) {
+	if f := s.regression.Failure; f.Trace != "" && f.Trace == failed.Trace {
+		_ = saved.SetBefore(filepath.Dir(failed.Report), f.Before) // A replay tells the user if counts are missing.
+	}
 }
 
 // repeatRegression runs the saved run, after the earlier runs that its failure needed.

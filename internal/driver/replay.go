@@ -71,7 +71,7 @@ func (s *task) rerun(ctx context.Context, failed run, shrinks bool) (found worke
 		Scenario: s.Name(), First: failed.first, Seeds: failed.Seed - failed.first + 1,
 		Options: s.options, IsReplay: true,
 	}}
-	if failed.isAlone() {
+	if failed.isAlone() && !s.isSavedFailure(failed.Run) {
 		w.job.ExpectedTrace = failed.Trace
 		w.job.Shrink = shrinks
 	}

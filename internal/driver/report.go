@@ -29,6 +29,8 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 	r.Report = ""
 	r.ReplayDir = ""
 	r.Divergence = ""
+	r.IsOnlySeed = s.Scenario.Seed != nil
+	r.IsRegression = s.regression != nil
 	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)
 	r.Declaration = s.declaration(r.Run)
 	r.WithoutRules = nil
@@ -75,7 +77,10 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	if shown.Shrunk != nil {
 		text += "\n  shrunk:    " + s.reportShrunk(ctx, shown.Shrunk, filepath.Dir(r.Report))
 	}
-	if isInSummary := shrinks || replayed != ""; isInSummary && !s.plan.FailFast {
+	switch isInSummary := shrinks || replayed != ""; {
+	case s.isSavedFailure(r.Run):
+		s.inheritCounts(r.Run)
+	case isInSummary && !s.plan.FailFast:
 		s.measureBriefly(ctx, r.Run, filepath.Dir(r.Report))
 	}
 	return text

@@ -22,6 +22,7 @@ type Evidence struct {
 	LastSeed  uint64
 
 	// These fields are the sums of the fields of [Run] with the same names.
+	Variations   int
 	Faults       int
 	MessagesSeen int
 	MessagesRead int
@@ -73,6 +74,7 @@ func (r *Results) Evidence() Evidence {
 // add adds the figures of one run.
 func (e *Evidence) add(run Run) {
 	e.Runs++
+	e.Variations += run.Variations
 	e.Faults += run.Faults
 	for guarantee, n := range run.Guarantees {
 		e.Guarantees[guarantee] += n

@@ -38,6 +38,7 @@ func (r *Results) Print(w io.Writer, page string) error {
 	}
 	if r.Verdict() == Failed {
 		r.writeNotes(&text, maxNotes)
+		r.writeFailedRegressions(&text)
 		fmt.Fprintln(&text, r.failedLine(len(groups)))
 	} else {
 		r.WriteSummary(&text)
@@ -63,6 +64,19 @@ func (r *Results) writeNotes(w io.Writer, maxLines int) {
 	}
 	for _, p := range r.Gaps() {
 		fmt.Fprintf(w, "%s: %s\n", p.Where, p.Text)
+	}
+}
+
+// writeFailedRegressions names the regressions that have failed, which the paths of their reports do not.
+func (r *Results) writeFailedRegressions(w io.Writer) {
+	var names []string
+	for _, run := range r.Runs {
+		if run.IsRegression && run.Failed() {
+			names = append(names, run.Name())
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintln(w, "Failed regressions:", strings.Join(distinct(names), ", "))
 	}
 }
 

@@ -21,6 +21,11 @@ type Run struct {
 	Variation int `json:"variation,omitempty"`
 	// DefaultSeeds is the number of seeds that the scenario has by default. 0 means 1.
 	DefaultSeeds int `json:"default_seeds,omitempty"`
+	// IsOnlySeed means that the scenario cannot run with other seeds, because it was read from a file.
+	IsOnlySeed bool `json:"only_seed,omitempty"`
+	// IsRegression means that Scenario names a regression. Variations is how many of its variations have run.
+	IsRegression bool `json:"regression,omitempty"`
+	Variations   int  `json:"variations,omitempty"`
 	// Choices has the values that the seed chose for the implementation's options. See [raftiface.Choose].
 	Choices map[string]string `json:"choices,omitempty"`
 	// Failure is nil if the run passed.

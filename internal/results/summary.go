@@ -19,6 +19,9 @@ func (r *Results) Summary() (lines []string) {
 	if e.Program != nil {
 		lines = append(lines, describeProgram(*e.Program)...)
 	}
+	if e.Variations > 0 {
+		lines = append(lines, "regressions also ran "+plural(e.Variations, "variation"))
+	}
 	if hasOthers {
 		lines = append(lines,
 			fmt.Sprintf("%s with %s; %s took effect; %s",
