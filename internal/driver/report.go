@@ -28,6 +28,7 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 	// The answer comes from the implementation's process, so overwrite every field that is the driver's to set.
 	r.Report = ""
 	r.ReplayDir = ""
+	r.CanDebug = false
 	r.Divergence = ""
 	r.IsOnlySeed = s.Scenario.Seed != nil
 	r.IsRegression = s.regression != nil
@@ -143,6 +144,7 @@ func (s *task) saveFiles(r *run, shown run) error {
 	r.Failure = shown.Failure
 	r.Replay = shown.Replay
 	r.ReplayDir = shown.ReplayDir
+	r.CanDebug = r.ReplayDir != "" && s.Scenario.Store == nil && s.plan.Origin.CheckDebug() == nil
 	r.Report = filepath.Join(dir, runfile.ReportName)
 	return nil
 }

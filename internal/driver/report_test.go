@@ -11,6 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -34,4 +35,22 @@ func TestEachTestKeepsItsReport(t *testing.T) {
 		names = append(names, filepath.Base(filepath.Dir(results.Of(all...).Runs[0].Report)))
 	}
 	require.Equal(t, []string{"s-A-seed1", "s-A-seed1-2", "s-A-seed1-3", "s-A-seed1-2", "s-A-seed1"}, names)
+}
+
+func TestDebugIsOnlyOfferedWhereItWorks(t *testing.T) {
+	canDebug := func(origin saved.Origin, store func(*testing.T, uint64) *rules.Result) bool {
+		s, result, _ := savedTask(t)
+		s.plan.Dir = t.TempDir
+		s.plan.Origin = origin
+		result.Failure = &rules.Failure{Property: rules.NoPanic}
+		s.Scenario.Store = store
+		r := s.alone(worker.Answer{Run: result, Details: &worker.Details{}})
+		require.NoError(t, s.saveFiles(&r, r))
+		return r.CanDebug
+	}
+	require.True(t, canDebug(saved.Origin{FrontEnd: saved.Lab}, nil))
+	require.False(t, canDebug(saved.Origin{FrontEnd: saved.Lab, Flags: []string{"-grade"}}, nil))
+	require.False(t, canDebug(saved.Origin{FrontEnd: saved.Node}, nil))
+	store := func(*testing.T, uint64) *rules.Result { return nil }
+	require.False(t, canDebug(saved.Origin{FrontEnd: saved.GoTest}, store))
 }

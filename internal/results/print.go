@@ -27,12 +27,17 @@ const (
 	beforeCauses = 2
 )
 
+const debugHint = `To stop in a debugger just before a failure, add -debug after "replay" in its command.`
+
 // Print writes the last lines of every command: the causes of failures, the notes, and the verdict. Without a failure,
 // it writes the evidence. page, if not "", is a line that points to the HTML report.
 func (r *Results) Print(w io.Writer, page string) error {
 	var text strings.Builder
 	groups := r.Groups()
 	writeCauses(&text, groups)
+	if slices.ContainsFunc(groups, func(g Group) bool { return g.Runs[0].CanDebug }) {
+		fmt.Fprintln(&text, debugHint)
+	}
 	if page != "" {
 		fmt.Fprintln(&text, page)
 	}
@@ -108,7 +113,7 @@ func writeFullCause(w io.Writer, title string, g Group, maxFacts int) {
 // writeDetails is writeFullCause without the title.
 func writeDetails(w io.Writer, g Group, maxFacts int) {
 	run := g.Runs[0]
-	for _, line := range slices.Concat(factsOf(run, maxFacts), run.Failure.Path.Lines()) {
+	for _, line := range slices.Concat(factsOf(withoutChoicesFact(run), maxFacts), run.Failure.Path.Lines()) {
 		fmt.Fprintf(w, "     %s\n", line)
 	}
 
@@ -122,6 +127,15 @@ func writeDetails(w io.Writer, g Group, maxFacts int) {
 	writeField(w, "again:", run.Divergence)
 	writeField(w, "excuse:", run.Declaration)
 	fmt.Fprintln(w)
+}
+
+// withoutChoicesFact returns a failed run without the fact that would repeat the field config.
+func withoutChoicesFact(run Run) Run {
+	isChoices := func(fact string) bool { return fact == rules.DescribeChoices(run.Choices) }
+	failure := *run.Failure
+	failure.Context = slices.DeleteFunc(slices.Clone(failure.Context), isChoices)
+	run.Failure = &failure
+	return run
 }
 
 // writeField writes a labeled value, unless it is empty.

@@ -22,6 +22,7 @@ func summaryOf(t *testing.T, causes int) string {
 		lines = append(lines, Line{Run: &Run{
 			Suite: "election", Scenario: name, Seed: 1, Signature: "Stuck in " + name, Events: 1 + i, Faults: i,
 			Replay: "raftcheck lab -run " + name, Report: filepath.Join(dir, name, runfile.ReportName),
+			CanDebug: true,
 			Failure: &rules.Failure{
 				Property: rules.CommitLiveness,
 				What:     []string{"no commit" + strings.Repeat("\n  more", 30)},
@@ -47,6 +48,7 @@ func TestSummaryFitsOneScreen(t *testing.T) {
 		`     no commit\n     a mutex is held since raft.go:12\n`, text)
 	require.Equal(t, 4, strings.Count(text, "   risk:   clients wait without an answer"))
 	require.Equal(t, 4, strings.Count(text, "   replay: raftcheck lab -run Bad"))
+	require.Equal(t, 1, strings.Count(text, debugHint))
 	require.Equal(t, 1, strings.Count(text, "This run failed without any fault"))
 	require.Equal(t, 1, strings.Count(text, "(shrunk/report.md beside it has fewer faults)"))
 	require.Regexp(t, `\nFAILED: 4 causes in 4 scenarios\. 1 passed\.\n$`, text)
@@ -83,6 +85,13 @@ func printed(t *testing.T, lines ...Line) string {
 	var text strings.Builder
 	require.NoError(t, Of(lines...).Print(&text, ""))
 	return text.String()
+}
+
+func TestChoicesArePrintedOnce(t *testing.T) {
+	choices := map[string]string{"Batch": "2"}
+	failure := &rules.Failure{Property: rules.OneVote, Context: []string{rules.DescribeChoices(choices)}}
+	text := printed(t, Line{Run: &Run{Choices: choices, Failure: failure}})
+	require.Equal(t, 1, strings.Count(text, "Batch=2"), text)
 }
 
 func TestOnlyOneSizeFails(t *testing.T) {

@@ -46,6 +46,8 @@ type Run struct {
 	Replay string `json:"replay,omitempty"`
 	// ReplayDir is the directory that Replay named when it was written, or "" if it names none.
 	ReplayDir string `json:"replay_dir,omitempty"`
+	// CanDebug means that Replay accepts the flag -debug.
+	CanDebug bool `json:"can_debug,omitempty"`
 	// Divergence says how a second run with the same seed differed. It is "" unless such a run has differed.
 	Divergence string `json:"unrepeated,omitempty"`
 

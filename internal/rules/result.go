@@ -200,3 +200,8 @@ func FormatChoices(choices map[string]string) string {
 	}
 	return strings.Join(pairs, " ")
 }
+
+// DescribeChoices returns the line of [Failure.Context] for [Result.Choices].
+func DescribeChoices(choices map[string]string) string {
+	return "the seed chose: " + FormatChoices(choices)
+}

@@ -1,6 +1,7 @@
 package saved
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -66,6 +67,17 @@ func (o Origin) validate() error {
 	}
 	if o.Path != "" && !filepath.IsLocal(o.Path) {
 		return fmt.Errorf("want a path within the checkout, got %q", o.Path)
+	}
+	return nil
+}
+
+// CheckDebug returns an error if raftcheck replay -debug does not support the front end.
+func (o Origin) CheckDebug() error {
+	switch {
+	case o.FrontEnd == Node:
+		return errors.New("-debug does not support the nodes of raftcheck run")
+	case slices.Contains(o.Flags, "-grade"):
+		return errors.New("-debug does not support -grade: run raftcheck lab without that flag, and debug its failure")
 	}
 	return nil
 }

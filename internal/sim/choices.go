@@ -75,5 +75,5 @@ func explainChoices(r *rules.Result) rules.Explanation {
 	if len(r.Choices) == 0 {
 		return rules.Explanation{}
 	}
-	return rules.Explanation{Context: []string{"the seed chose: " + rules.FormatChoices(r.Choices)}}
+	return rules.Explanation{Context: []string{rules.DescribeChoices(r.Choices)}}
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 
@@ -48,7 +47,6 @@ func (d *debugFlags) define(flags *flag.FlagSet) {
 
 // checkDebugFlags returns an error if the flags contradict each other, or the failure cannot be debugged.
 func (r *replay) checkDebugFlags() error {
-	origin := r.failure.Origin
 	switch d := r.debugFlags; {
 	case !d.isOn && (d.node != nil || d.at != nil):
 		return errors.New("-node and -at say where -debug stops, so they need that flag")
@@ -56,12 +54,8 @@ func (r *replay) checkDebugFlags() error {
 		return nil
 	case r.request.For > 0:
 		return errors.New("-for runs variations, but -debug is for one run")
-	case origin.FrontEnd == saved.Node:
-		return errors.New("-debug does not support the nodes of raftcheck run")
-	case slices.Contains(origin.Flags, "-grade"):
-		return errors.New("-debug does not support -grade: run raftcheck lab without that flag, and debug its failure")
 	}
-	return nil
+	return r.failure.Origin.CheckDebug()
 }
 
 // debug replays the failure under a debugger. A rehearsal without one shows where to stop, and which trace to expect.
