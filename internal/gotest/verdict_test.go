@@ -92,5 +92,5 @@ func TestFailureSurvivesAKillWhileItIsRepeated(t *testing.T) {
 	require.NotEmpty(t, r.Unfinished, "the process was not killed: %s", output)
 	require.Equal(t, results.Failed, r.Verdict())
 	require.FileExists(t, r.Runs[0].Report)
-	require.Contains(t, output, "failed: child/Commits, seed 1: Claim")
+	require.Contains(t, output, `failed: child/Commits, seed 1: Claim violated: expected "It commits."`)
 }

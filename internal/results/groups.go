@@ -91,10 +91,18 @@ func groupByCause(failed []Run) (groups []Group) {
 	return groups
 }
 
+// violatedClaim says which claim of its scenario a run has violated, or returns "".
+func (r Run) violatedClaim() string {
+	if r.Claim == "" {
+		return ""
+	}
+	return fmt.Sprintf("expected %q", r.Claim)
+}
+
 // addFacts sets the fields that describe a group.
 func (r *Results) addFacts(g *Group) {
 	failure := g.Runs[0].Failure
-	g.Claim = cmp.Or(rules.Property(failure.Bug).Claim(), failure.Property.Claim())
+	g.Claim = cmp.Or(rules.Property(failure.Bug).Claim(), g.Runs[0].violatedClaim(), failure.Property.Claim())
 	for _, fact := range firstN(failure.Facts(), maxGroupFacts) {
 		g.Facts = append(g.Facts, firstLines(fact, maxLinesOfFact))
 	}

@@ -123,8 +123,13 @@ func (p *Progress) announce(run Run) {
 	}
 	p.signatures = append(p.signatures, run.Signature)
 
+	heading := run.Signature
+	if run.Claim != "" && run.Failure.Bug == "" && run.Failure.Line == "" {
+		heading = "Claim violated: " + run.violatedClaim()
+	}
+
 	var text strings.Builder
-	fmt.Fprintf(&text, "failed: %s, seed %d: %s\n", run.Name(), run.Seed, run.Signature)
+	fmt.Fprintf(&text, "failed: %s, seed %d: %s\n", run.Name(), run.Seed, heading)
 	if len(p.signatures) == 1 {
 		if run.Report != "" && !filepath.IsAbs(run.Report) {
 			run.Report = filepath.Join(p.dir, run.Report)

@@ -40,6 +40,8 @@ type Run struct {
 	WithoutRules *Run `json:"without_rules,omitempty"`
 	// Signature is equal for failures that probably have the same cause.
 	Signature string `json:"signature,omitempty"`
+	// Claim is the scenario's claim if the failure is a [rules.Claim], which says nothing by itself.
+	Claim string `json:"claim,omitempty"`
 	// Report is the path of the run's report, and Replay the command that reproduces it. In the file, the path is
 	// relative, and below the directory of the file.
 	Report string `json:"report,omitempty"`

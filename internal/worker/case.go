@@ -41,6 +41,7 @@ func (c Case) Result(seed uint64, replicas int, f *rules.Failure) results.Run {
 	return results.Run{
 		Implementation: c.SystemName(), Suite: c.Suite, Scenario: c.Scenario.Name, Seed: seed, Replicas: replicas,
 		DefaultSeeds: c.Scenario.Seeds, Failure: f, Signature: results.SignatureOf(f, c.Scenario.Name),
+		Claim: c.violatedClaim(f),
 	}
 }
 
@@ -65,4 +66,12 @@ func (c Case) isSameFailure(run results.Run, other *rules.Failure) bool {
 	return other != nil && other.Property == failed.Property && other.External == failed.External &&
 		results.SignatureOf(other, c.Scenario.Name) == results.SignatureOf(failed, c.Scenario.Name) &&
 		c.ReasonToIgnore(other, run.Seed) == c.ReasonToIgnore(failed, run.Seed)
+}
+
+// violatedClaim returns [results.Run.Claim] for a failure, which may be nil.
+func (c Case) violatedClaim(f *rules.Failure) string {
+	if f == nil || f.Property != rules.Claim {
+		return ""
+	}
+	return c.Scenario.Claim
 }
