@@ -62,10 +62,12 @@ type rejectionStreak struct {
 	laterTerm int // the term of the last rejection if it was higher than the request's, or 0
 
 	// These fields describe the last rejected request. A heartbeat never replaces a request with entries here.
-	prev       Entry  // PrevLogIndex and PrevLogTerm
-	last       int    // the index at which the request ends
-	hasEntries bool   // the request had entries
-	repeats    int    // the number of consecutive requests with this prev, without a snapshot between them
+	prev       Entry // PrevLogIndex and PrevLogTerm
+	last       int   // the index at which the request ends
+	hasEntries bool  // the request had entries
+	repeats    int   // the number of consecutive requests with this prev, without a snapshot between them
+	term       int   // of the request
+	replyTerm  int
 	reply      string // see [trace.Message.Content]
 
 	snapshots     int // the number of InstallSnapshot requests sent
@@ -177,6 +179,8 @@ func (m *model) countReply(s sentMessage) {
 		request = &raftiface.Message{Term: s.Term}
 	}
 
+	m.termsReplied = m.termsReplied || s.Term > 0
+
 	last := request.Prev.Index + len(request.Entries)
 	follower := m.replicas[s.from]
 	if last == follower.unanswered {
@@ -208,6 +212,8 @@ func (m *model) countReply(s sentMessage) {
 		}
 		r.prev = request.Prev
 		r.last = last
+		r.term = request.Term
+		r.replyTerm = s.Term
 		r.repeats++
 		r.hasEntries = request.Prev.Index < last
 		r.reply = s.event.Message.Content

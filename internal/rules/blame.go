@@ -338,13 +338,18 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 	return blame{}
 }
 
+// makesFollower matches a statement that makes a replica a follower.
+var makesFollower = regexp.MustCompile(`(?i)follower`)
+
 // blameRoleAtStart names the assignment that gave a restarted replica the role which it had at its crash.
 func (m *instanceVars) blameRoleAtStart() blame {
 	role := m.of(Role)
 	if role == nil || role.latest.at != m.bootedAt || m.earlier == nil {
 		return blame{}
 	}
-	if before := m.earlier.of(Role); before == nil || before.latest.value != role.latest.value {
+	// If the step to leader was not recorded, the last known role is the one that a correct start assigns.
+	before := m.earlier.of(Role)
+	if before == nil || before.latest.value != role.latest.value || makesFollower.MatchString(role.latest.statement) {
 		return blame{}
 	}
 	return pointTo(&role.latest, "gave it the role that it had before its crash. The role is not persistent state: "+
@@ -448,7 +453,17 @@ func (c *Checker) blameCommit(s sentMessage) blame {
 				"entries only up to index %d", follower, match.value, s.Term, acknowledged)
 		}
 	}
-	return blameFor(commit, "set the commit index to %d", commit.value)
+
+	b := blameFor(commit, "set the commit index to %d", commit.value)
+	for follower := range c.models {
+		match, _ := m.current(varKey{MatchIndex, follower})
+		stale := m.describeStale(match)
+		if follower != s.from && match.value >= commit.value && stale != "" && c.mayLead(s.from, s.event.At) {
+			b.fact = stale + "\n" + b.fact
+			return b.asSoleCause()
+		}
+	}
+	return b
 }
 
 // blameCommitOf names the assignment with which a replica has committed an index.

@@ -81,8 +81,10 @@ func (m *instanceVars) blameNotCommitted(now time.Duration, leader int, acks []i
 	isRecorded := false
 	for follower, acknowledged := range acks {
 		match := m.histories[varKey{Variable: MatchIndex, follower: follower}].lastChange(now, nil)
+		current, isReadable := m.current(varKey{MatchIndex, follower})
+		isOutdated := isReadable && current.set == nil
 		switch {
-		case follower == leader || match == nil || acknowledged < index:
+		case follower == leader || match == nil || isOutdated || acknowledged < index:
 			continue
 		case match.value < index:
 			return pointTo(match, "was the last change of matchIndex of replica %d, to %d. "+
@@ -120,6 +122,9 @@ func (m *instanceVars) blameNextIndex(follower int) blame {
 	h := m.histories[varKey{Variable: NextIndex, follower: follower}]
 	if h == nil {
 		return blame{}
+	}
+	if next, ok := m.current(varKey{NextIndex, follower}); ok && next.set == nil {
+		return blame{fact: fmt.Sprint("the leader has ", next)}
 	}
 	return pointTo(&h.latest, "was the leader's last assignment to nextIndex of replica %d, with the value %d",
 		follower, h.latest.value)

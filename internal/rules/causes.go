@@ -68,6 +68,8 @@ func (m *model) addLoss(invalid *InvalidMessage, number int, had claim, last *En
 		if truncation != "" && endsWithRequest {
 			truncation += ", and now its log ends there. Requests can arrive late, so a follower may delete entries " +
 				"only if they conflict with the request (Figure 2, AppendEntries, step 3; Figure 13, step 6)"
+		} else if truncation != "" && r.haltedAt <= had.event.At {
+			invalid.advise(adviceAfter(r.shorterAck))
 		}
 		invalid.addCause(truncation)
 	}
@@ -76,7 +78,18 @@ func (m *model) addLoss(invalid *InvalidMessage, number int, had claim, last *En
 			"in a later term. It must reject such a request (Figure 2, AppendEntries, step 1)",
 			r.staleAck.event.At.Seconds(), number, r.staleAck.term))
 	}
-	return invalid.addCause(m.describeCrashSince(number, had.event.At))
+	if crash := m.describeCrashSince(number, had.event.At); crash != "" {
+		invalid.addCause(crash).advise(keepAcrossCrash)
+	}
+	return invalid
+}
+
+// adviceAfter returns the advice for a follower that has lost the entries after a request which it accepted.
+func adviceAfter(ack claim) string {
+	if ack.event.Message.Raft.Kind == raftiface.MessageInstallSnapshotReply {
+		return keepAfterSnapshot
+	}
+	return keepAfterRequest
 }
 
 // OneVoteAcrossCrash is the bug of a replica whose vote does not survive a crash. A Raft can have it beside a bug in
@@ -96,12 +109,46 @@ func (m *model) addSecondVote(invalid *InvalidMessage, s sentMessage, b ballot, 
 			"It must adopt the term of a request before it votes", term))
 	case b.candidate != s.from && m.replicas[s.from].leaderTerm == b.term:
 		invalid.addCause(fmt.Sprintf("before the second vote, replica %d received a message of the leader of term %d",
-			s.from, b.term))
+			s.from, b.term)).advise(keepVote)
 	}
 	return invalid
 }
 
-// missingVotes returns a fact if a replica has not received the votes of a quorum in a term, and otherwise "".
+// addLeadership adds what speaks against the leadership that a rule has inferred from AppendEntries.
+func (c *Checker) addLeadership(invalid *InvalidMessage, s sentMessage) {
+	if invalid.Rule != ElectionSafety && invalid.Rule != ElectionQuorum {
+		return
+	}
+	m := c.models[s.from]
+	senders := []int{s.from}
+	if first := m.leaders[s.Term]; first != nil && m.replicas[first.replica].replicatedTerm >= s.Term { // not wiped
+		senders = append(senders, first.replica)
+	}
+
+	for _, sender := range senders {
+		r := m.replicas[sender]
+		given, hasVoted := r.votes[s.Term]
+		mayHaveCampaigned := s.Term > 0 && r.lastElection.term >= s.Term || hasVoted && given.candidate == sender
+		if mayHaveCampaigned || c.Read < c.Sent || c.config.Bytes || c.MayVoteAlone() {
+			continue
+		}
+
+		invalid.advise(leadersOnly)
+		if sender != s.from || m.describeLateVotes(sender, s.Term) == "" {
+			invalid.addCause(fmt.Sprintf("replica %d never requested votes in term %d", sender, s.Term))
+		}
+		shown := m.vars[sender].shown
+		if shown.Kind != 0 && (shown.Term > s.Term || shown.Term == s.Term && !shown.Leader) {
+			invalid.addCause(fmt.Sprintf("at %.6fs, GetState of replica %d returned term %d and isLeader = %t",
+				shown.At.Seconds(), sender, shown.Term, shown.Leader))
+		}
+	}
+	if m.votesRead && m.missingVotes(s.from, s.Term) != "" {
+		invalid.advise(countVotes)
+	}
+}
+
+// missingVotes describes the votes that a replica has received in a term if they are no quorum, or else returns "".
 func (m *model) missingVotes(replica, term int) string {
 	r := m.replicas[replica]
 	voters := slices.Clone(r.votesFor[term])
@@ -122,8 +169,7 @@ func (m *model) missingVotes(replica, term int) string {
 	}
 
 	slices.Sort(voters)
-	return fmt.Sprintf("replica %d is leader of term %d with votes from %v, which is not a quorum of %s",
-		replica, term, voters, describeConfigurations(configurations))
+	return fmt.Sprintf("votes from %v, which is not a quorum of %s", voters, describeConfigurations(configurations))
 }
 
 // unelected returns facts if a replica is leader of a term without the votes of a quorum. It returns none if some
@@ -133,10 +179,11 @@ func (c *Checker) unelected(replica, term int) []string {
 	if !m.votesRead || c.Read < c.Sent || c.readability.unclear&voteReplies != 0 || c.MayVoteAlone() {
 		return nil
 	}
-	fact := m.missingVotes(replica, term)
-	if fact == "" {
+	votes := m.missingVotes(replica, term)
+	if votes == "" {
 		return nil
 	}
+	fact := fmt.Sprintf("replica %d is leader of term %d with %s", replica, term, votes)
 	if cause := m.describeLateVotes(replica, term); cause != "" {
 		return []string{fact, cause}
 	}

@@ -247,3 +247,39 @@ func TestVoteLostInACrashHasItsOwnName(t *testing.T) {
 		require.Equal(t, cmp.Or(bug, string(OneVote)), r.ExplainDoubleVote().Bug)
 	}
 }
+
+func TestFollowersSendHeartbeats(t *testing.T) {
+	s := &script{saves: map[int]int{}}
+	s.show(1, 0, false)
+	s.request(0, 2, appendEntries(0, Entry{}, 0), nil)
+	s.request(1, 2, appendEntries(0, Entry{}, 0), nil)
+	text := s.result().Failure.String()
+	require.Contains(t, text, "replica 1 never requested votes in term 0")
+	require.Contains(t, text, "GetState of replica 1 returned term 0 and isLeader = false")
+	require.Contains(t, text, leadersOnly)
+	require.NotContains(t, text, "GetState of replica 0", "it was never asked")
+}
+
+func TestLossStatesItsRule(t *testing.T) {
+	for advice, between := range map[string]func(*script){
+		keepAfterSnapshot: func(s *script) { s.request(0, 1, installSnapshot(1, entry(1, 1)), yes(1)) },
+		keepAfterRequest:  func(s *script) { s.request(0, 1, appendEntries(1, entry(1, 1), 1), yes(1)) },
+		keepAcrossCrash:   func(s *script) { s.restart(1) },
+	} {
+		s := elected()
+		s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		between(s)
+		s.request(0, 1, appendEntries(1, entry(2, 1), 1, 1), no(1))
+		require.Equal(t, []string{advice}, s.result().Failure.Context)
+	}
+}
+
+func TestRejectionWithoutTerm(t *testing.T) {
+	for term := range 2 {
+		s := elected()
+		for range manyRejected {
+			s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(term))
+		}
+		require.Equal(t, term == 0, strings.Contains(s.obstacles(), "the rejection has Term"))
+	}
+}

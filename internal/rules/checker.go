@@ -227,6 +227,8 @@ func (c *Checker) check(m *model, s sentMessage) *InvalidMessage {
 		}
 		invalid.Rule = r.property
 		invalid.blame = c.blameMessage(invalid, s)
+		invalid.sender = c.variables.instances[s.from].flow.senderOf(s.event)
+		c.addLeadership(invalid, s)
 		invalid.guess = c.readability.describeGuesses(r.reads)
 		invalid.addCause(invalid.guess)
 		if !slices.Contains(c.config.Ignored, r.property) {

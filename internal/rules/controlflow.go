@@ -28,6 +28,8 @@ const (
 	StepWake = "(wake)"
 	// StepDrop means that a select has taken its default case instead of a send. The value is the channel.
 	StepDrop = "(drop)"
+	// StepCall comes before an RPC. The statement is the name of the method, such as "Raft.AppendEntries".
+	StepCall = "(call)"
 )
 
 // controlFlow has the latest steps of an instance.
@@ -36,6 +38,7 @@ type controlFlow struct {
 	running    handledRequest   // the last step of a handler; zero once a reply has followed
 	handled    []handledRequest // the last replies whose handler is known, the oldest first
 
+	calls  varHistory
 	timers map[string]*timerUse // by the text of the receive
 	drops  varHistory           // only those of unbuffered channels, because a full buffer still has a signal
 }
@@ -59,6 +62,8 @@ func (f *controlFlow) record(reported bubble.Assignment, step assignment) {
 	case StepHandler, StepReturn:
 		name, _ := reported.Value.(string)
 		f.running = handledRequest{handler: name, branch: step, returns: reported.Field == StepReturn}
+	case StepCall:
+		f.calls.add(step, true)
 	case StepWait:
 		f.timer(step.statement).wait = step
 	case StepWake:
@@ -99,6 +104,21 @@ func (f *controlFlow) recordReply(sent trace.Event) {
 		}
 		f.handled = append(f.handled, h)
 	}
+}
+
+// senderOf returns the code that has sent a request. It returns "" unless exactly one place has called this method in
+// that instant.
+func (f *controlFlow) senderOf(sent *trace.Event) (place string) {
+	for _, call := range f.calls.changes {
+		if call.at != sent.At || call.statement != sent.Message.Method || sent.Message.Request != nil {
+			continue
+		}
+		if place != "" && place != call.site.String() {
+			return ""
+		}
+		place = call.site.String()
+	}
+	return place
 }
 
 // lastAppend returns the last reply to AppendEntries whose handler is known, or nil.

@@ -109,7 +109,7 @@ func checkRestriction(m *model, s sentMessage) *InvalidMessage {
 	return s.invalid(r.lastEntry.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
 		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
 		s.from, s.to, s.request.Term, describeLog(s.request.Last),
-		describeEntry(r.lastEntry.entry), r.lastEntry.event.At.Seconds())
+		describeEntry(r.lastEntry.entry), r.lastEntry.event.At.Seconds()).advise(compareLogs)
 }
 
 // maxVoteRequestDelay is how long after a candidate's attempt to save its vote a delayed goroutine may send the first
@@ -181,7 +181,7 @@ func checkOneLeader(m *model, s sentMessage) *InvalidMessage {
 		return nil
 	}
 	return s.invalid(l.event,
-		"replica %d is leader of term %d, but replica %d has been leader of the same term since %.6fs",
+		"replica %d sends AppendEntries as if it were leader of term %d, but replica %d has done so since %.6fs",
 		s.from, s.Term, l.replica, l.event.At.Seconds()).addCause(m.describeLateVotes(s.from, s.Term))
 }
 
@@ -192,11 +192,12 @@ func checkElectionQuorum(m *model, s sentMessage) *InvalidMessage {
 	if s.Kind != raftiface.MessageAppendEntries || m.leaders[s.Term] != nil || !m.votesRead {
 		return nil
 	}
-	fact := m.missingVotes(s.from, s.Term)
-	if fact == "" {
+	votes := m.missingVotes(s.from, s.Term)
+	if votes == "" {
 		return nil
 	}
-	return s.invalid(nil, "%s", fact).addCause(m.describeLateVotes(s.from, s.Term))
+	return s.invalid(nil, "replica %d sends AppendEntries in term %d with %s", s.from, s.Term, votes).
+		addCause(m.describeLateVotes(s.from, s.Term))
 }
 
 // checkVotePersisted checks that a replica saves between receiving a vote request and granting a new vote. Otherwise

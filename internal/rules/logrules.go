@@ -121,7 +121,7 @@ func checkConsistency(m *model, s sentMessage) *InvalidMessage {
 		return nil
 	}
 	return s.invalid(nil, "replica %d accepts entries after %s, but its log does not contain that entry",
-		s.from, describeEntry(s.request.Prev))
+		s.from, describeEntry(s.request.Prev)).advise(checkPrevious)
 }
 
 // checkPersisted checks Persist Before Reply: votes and entries are on stable storage before other replicas rely on
@@ -209,7 +209,12 @@ func checkCommitQuorum(m *model, s sentMessage) *InvalidMessage {
 	if s.Kind == raftiface.MessageInstallSnapshot {
 		does = fmt.Sprintf("sends a snapshot up to index %d", commit)
 	}
-	return s.invalid(nil, "replica %d, in term %d, %s, but a quorum has acknowledged entries only up to index %d (%s)",
-		s.from, s.Term, does, known, describeConfigurations(m.members.possibleFrom(m.appliedAt(s.from, commit)))).
-		addCause(m.describeWrongCommit(s, commit))
+	invalid := s.invalid(nil,
+		"replica %d, in term %d, %s, but a quorum has acknowledged entries only up to index %d (%s)",
+		s.from, s.Term, does, known, describeConfigurations(m.members.possibleFrom(m.appliedAt(s.from, commit))))
+	cause := m.describeWrongCommit(s, commit)
+	if e := m.replicas[s.from].lastElection; cause == "" || e.term == s.Term && e.lateAck > 0 {
+		invalid.advise(countAcks)
+	}
+	return invalid.addCause(cause)
 }

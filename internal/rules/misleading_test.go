@@ -69,7 +69,7 @@ func TestPanicDoesNotBlameNextIndex(t *testing.T) {
 	l.vars[1].histories = map[varKey]*varHistory{
 		{Variable: Log}: {latest: assignment{value: 1}}, {NextIndex, 0}: {changes: []assignment{next}, latest: next},
 	}
-	e := l.checker.ExplainPanic(1, 5*time.Second)
+	e := l.checker.ExplainPanic(1, Failure{At: 5 * time.Second})
 	require.Empty(t, e.Causes)
 	require.Contains(t, e.Context[0], "a snapshot up to index 14")
 }

@@ -42,6 +42,7 @@ type model struct {
 
 	votesRead     bool // at least one reply to a vote request was readable
 	acksRead      bool // at least one acknowledgement was readable
+	termsReplied  bool // at least one reply to AppendEntries had a term
 	commitsShown  bool // leaders send their commit index
 	hadTwoLeaders bool // two replicas have sent AppendEntries in one term
 

@@ -271,6 +271,10 @@ func (o *obstacles) addRejections(leader, follower int, r rejectionStreak) {
 	}
 
 	o.facts = append(o.facts, fact, request)
+	if o.termsReplied && r.laterTerm == 0 && r.replyTerm < r.term {
+		o.add("the rejection has Term %d, although the request has term %d, so the leader may discard it as outdated. "+
+			"Every reply must carry the follower's current term (Figure 2)", r.replyTerm, r.term)
+	}
 	where := o.vars[follower].describeRejection(r.prev, o.replicas[follower].snapshotIndex())
 	hasEntry := r.prev.Index <= applied && (term == 0 || term == r.prev.Term) // Otherwise it is right to reject.
 	if r.laterTerm == 0 && hasEntry && where != "" {

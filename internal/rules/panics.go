@@ -9,10 +9,11 @@ import (
 )
 
 // ExplainPanic returns what the variables of a replica show when it panics or exits.
-func (c *Checker) ExplainPanic(replica int, now time.Duration) Explanation {
+func (c *Checker) ExplainPanic(replica int, panicked Failure) Explanation {
 	if replica < 0 || replica >= len(c.variables.instances) {
 		return Explanation{}
 	}
+	now := panicked.At
 	m := c.variables.instances[replica]
 	r := c.models[replica].replicas[replica]
 	mayBeEarlier := m.earlier != nil && m.earlier.crash.Kind != 0 && now-m.earlier.crash.At < time.Second
@@ -20,8 +21,25 @@ func (c *Checker) ExplainPanic(replica int, now time.Duration) Explanation {
 		return Explanation{}
 	}
 	f := Failure{Context: m.describe(r.snapshotIndex(), now)}
-	firstOf(m.describeOldCall(r.snapshotIndex(), now), m.blameTruncation(now-time.Second)).addTo(&f)
+	bounds := c.blameBounds(replica, panicked)
+	if bounds.fact != "" {
+		f.Context = nil // The other variables would only distract.
+	} else if next, ok := m.field(NextIndex); ok && r.ledTerm > 0 && strings.Contains(panicked.Quote, "out of range") {
+		f.Context = append(f.Context, c.describeNextIndex(replica, next, now))
+	}
+	firstOf(m.describeOldCall(r.snapshotIndex(), now), m.blameTruncation(now-time.Second), bounds).addTo(&f)
 	return f.Explanation()
+}
+
+// describeNextIndex returns a fact about the nextIndex of a replica that has been leader since its start.
+func (c *Checker) describeNextIndex(replica int, next namedField, now time.Duration) string {
+	led := c.LastLedTerm(replica)
+	fact := fmt.Sprintf("it had %s = %v, and last sent entries or heartbeats in term %d", next.name, next.Value, led)
+	if term, ok := c.variables.instances[replica].termAt(now); ok && term > led && !c.mayLead(replica, now) {
+		fact += fmt.Sprintf(". It is in term %d now, so goroutines of the old term must check the role and the term "+
+			"after each Lock, before they read the log", term)
+	}
+	return fact
 }
 
 // appendRequestAt returns the AppendEntries request that has arrived at an instant, or nil.
@@ -62,7 +80,8 @@ func (m *instanceVars) describe(snapshot int, now time.Duration) []string {
 // describeOldCall says if the replica has just received an index that its snapshot contains.
 func (m *instanceVars) describeOldCall(snapshot int, now time.Duration) (b blame) {
 	if request := m.appendRequestAt(now); request != nil && request.Prev.Index < snapshot && snapshot > 0 {
-		b.fact = fmt.Sprintf("it had just received PrevLogIndex %d, but has a snapshot up to index %d",
+		b.fact = fmt.Sprintf("it had just received PrevLogIndex %d, but has a snapshot up to index %d. "+
+			"Requests can arrive late, so the handler must check for this before it reads the log",
 			request.Prev.Index, snapshot)
 	}
 	if call := m.compaction; call.Kind != 0 && call.At == now && call.Index < snapshot {

@@ -15,7 +15,7 @@ func TestPanicsNearASnapshot(t *testing.T) {
 	l.vars[1].histories = map[varKey]*varHistory{{Variable: CommitIndex}: {latest: assignment{value: 12}}}
 	causes := func(e trace.Event) []string {
 		l.checker.variables.recordEvent(e, nil)
-		return l.checker.ExplainPanic(1, e.At).Causes
+		return l.checker.ExplainPanic(1, Failure{At: e.At}).Causes
 	}
 
 	late := trace.Event{At: time.Second, Kind: trace.Delivered, To: 1, Message: appendEntries(5, entry(11, 5), 0)}

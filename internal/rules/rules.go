@@ -72,14 +72,21 @@ type InvalidMessage struct {
 	guess string // the last fact, if it says how fields with other names were read
 	bug   string // see [Failure.Bug]
 	blame blame
+	// advice says what every Raft must do in the situation that the facts describe, or is "".
+	advice string
+	sender string // the lab's code that has sent the message, or ""
 }
 
 // failure returns the failure of a run that ends with the message. The sender is only context: the bug is often in
 // code that ran before.
 func (m *InvalidMessage) failure() Failure {
 	f := Failure{Property: m.Rule, At: m.Event.At, What: m.Facts[:1], Causes: m.Facts[1:], Bug: m.bug}
-	if place := m.Event.Message.Place; place != "" {
-		f.Context = []string{"the message was sent by " + place}
+	blameHasAdvice := m.blame.isSoleCause || m.Rule == AcknowledgedEntries && m.blame.line != ""
+	if m.advice != "" && !blameHasAdvice {
+		f.Context = append(f.Context, m.advice)
+	}
+	if place := cmp.Or(m.Event.Message.Place, m.sender); place != "" {
+		f.Context = append(f.Context, "the message was sent by "+place)
 	}
 	if m.guess != "" {
 		f.Causes = f.Causes[:len(f.Causes)-1]

@@ -455,18 +455,21 @@ func TestFacts(t *testing.T) {
 		{"a leader of the next term that was not elected",
 			func(s *script) { s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil) },
 			[]string{
-				"replica 0 is leader of term 2 with votes from [0], which is not a quorum of voters [0 1 2 3 4]", late,
+				"replica 0 sends AppendEntries in term 2 with votes from [0], " +
+					"which is not a quorum of voters [0 1 2 3 4]", late,
 			}},
 		{"a candidate that is leader of another term", func(s *script) {
 			s.request(2, 4, requestVote(2, entry(1, 1)), yes(2))
 			s.request(2, 4, appendEntries(3, entry(1, 1), 1), nil)
-		}, []string{"replica 2 is leader of term 3 with votes from [2], which is not a quorum of voters [0 1 2 3 4]",
+		}, []string{"replica 2 sends AppendEntries in term 3 with votes from [2], " +
+			"which is not a quorum of voters [0 1 2 3 4]",
 			"replica 2 requested votes in term 2, but not in term 3"}},
 		{"a leader of the next term without a quorum", func(s *script) {
 			s.request(0, 2, requestVote(2, entry(1, 1)), yes(2))
 			s.request(0, 1, appendEntries(2, entry(1, 1), 1), nil)
 		}, []string{
-			"replica 0 is leader of term 2 with votes from [0 2], which is not a quorum of voters [0 1 2 3 4]",
+			"replica 0 sends AppendEntries in term 2 with votes from [0 2], " +
+				"which is not a quorum of voters [0 1 2 3 4]",
 		}},
 		{"a candidate that counts a vote of its earlier election", func(s *script) {
 			early := requestVote(2, entry(1, 1))
@@ -474,7 +477,8 @@ func TestFacts(t *testing.T) {
 			s.request(2, 4, requestVote(3, entry(1, 1)), yes(3))
 			s.reply(2, 3, early, yes(2))
 			s.request(2, 4, appendEntries(3, entry(1, 1), 1), nil)
-		}, []string{"replica 2 is leader of term 3 with votes from [2 4], which is not a quorum of voters [0 1 2 3 4]",
+		}, []string{"replica 2 sends AppendEntries in term 3 with votes from [2 4], " +
+			"which is not a quorum of voters [0 1 2 3 4]",
 			"replica 2 also received a vote for term 2 after it had started the election of term 3"}},
 		{"a leader that counts an acknowledgement of its earlier term", func(s *script) {
 			early := appendEntries(1, entry(1, 1), 1, 1)

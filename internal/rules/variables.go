@@ -42,7 +42,7 @@ const (
 var variableNames = []*regexp.Regexp{
 	CurrentTerm: regexp.MustCompile(`^(cur|curr|current|my)?term(id|no|num)?$`),
 	VotedFor:    regexp.MustCompile(`^(vote|voted?(for|to)(id)?)$`),
-	Log:         regexp.MustCompile(`^(raft)?(logs?(entry|entries|table|list)?|entries|entrys)$`),
+	Log:         regexp.MustCompile(`^(raft)?(logs?(entry|entries|table|list)?|entries|entrys|ents?)$`),
 	CommitIndex: regexp.MustCompile(`^(last)?commit(t?ed)?(index|idx|id)?$`),
 	LastApplied: regexp.MustCompile(`^(last)?appl(y|ied)(index|idx|id)?$`),
 	NextIndex:   regexp.MustCompile(`^next(index|idx|indices)?(e?s)?$`),
@@ -144,6 +144,9 @@ type instanceVars struct {
 	bootedAt  time.Duration // when the instance started
 	crash     trace.Event   // with the number of saves; empty while the instance runs
 	earlier   *instanceVars // of the instance before this one, or nil
+
+	raft  any         // points to the lab's Raft, or is nil; see indexes.go
+	shown trace.Event // the last result of GetState, if any
 
 	restored int // the index of the snapshot with which it started
 	// isShifted means that its variables count entries in another way than the service does.
@@ -275,6 +278,8 @@ func (v variables) recordEvent(e trace.Event, saves []int) {
 	case trace.Halted:
 		e.Saves = saves[e.From]
 		v.instances[e.From].crash = e
+	case trace.Shown:
+		v.instances[e.From].shown = e
 	case trace.Compacted:
 		v.instances[e.From].compaction = e
 	case trace.Restored:
@@ -314,6 +319,10 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 
 	if v.owners[reported.Owner] != m || m.crash.Kind != 0 {
 		return
+	}
+
+	if field := VariableOf(reported.Field); field != Log && field != CommitIndex && field != LastApplied {
+		m.raft = reported.Owner // Those three may belong to a struct for the log.
 	}
 
 	m.count++
@@ -445,12 +454,8 @@ func readAssignment(a bubble.Assignment) (where varKey, value int, ok bool) {
 
 // entriesOf returns the slice of entries in a log that is a struct or points to one. It returns other logs unchanged.
 func entriesOf(log reflect.Value) reflect.Value {
-	if v := reflect.Indirect(log); v.Kind() == reflect.Struct {
-		for field, value := range v.Fields() {
-			if value.Kind() == reflect.Slice && VariableOf(field.Name) == Log {
-				return value
-			}
-		}
+	if all := fieldsFor(Log, log); len(all) == 1 {
+		return all[0].Value
 	}
 	return log
 }

@@ -96,7 +96,7 @@ func (s *Sim) reportExit(code int) {
 // addVariables explains a panic or an exit with the recorded variables of the replica on which it happened.
 func (s *Sim) addVariables(f *rules.Failure) {
 	node := hooks.CurrentReplica()
-	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, f.At) })
+	e := rules.Ask(s.observer, func(c *rules.Checker) rules.Explanation { return c.ExplainPanic(node, *f) })
 	f.Causes = e.Causes
 	f.Context = e.Context
 	f.Line = e.Line

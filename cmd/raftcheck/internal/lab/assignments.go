@@ -32,10 +32,12 @@ type report struct {
 // be one variable, only a field with the name in the paper counts. hasIndexes is false if the code numbers replicas and
 // entries in another way than raftcheck.
 func withReports(sources []source, hasIndexes bool) []source {
-	wrappers := logWrappers(sources)
+	structs := structsIn(sources)
+	wrappers := logWrappers(structs)
+	holders := logHolders(structs)
 	fields := map[rules.Variable]map[string]bool{}
 	for _, s := range sources {
-		for _, r := range s.reports() {
+		for _, r := range s.reports(holders) {
 			if wrappers[r.field] {
 				continue
 			}
@@ -47,7 +49,7 @@ func withReports(sources []source, hasIndexes bool) []source {
 	}
 	sources = slices.Clone(sources)
 	for i, s := range sources {
-		for _, r := range s.reports() {
+		for _, r := range s.reports(holders) {
 			isClear := len(fields[r.variable]) == 1 || r.variable == rules.Timer || paperName.MatchString(r.field)
 			if (isClear || wrappers[r.field]) && (hasIndexes || !slices.Contains(indexes, r.variable)) {
 				sources[i].edits = append(slices.Clip(sources[i].edits), r.edit)
@@ -58,8 +60,8 @@ func withReports(sources []source, hasIndexes bool) []source {
 	return sources
 }
 
-// logWrappers returns the fields that hold the log as a struct. Such a field and the slice in it are the same variable.
-func logWrappers(sources []source) map[string]bool {
+// structsIn returns the struct types of a package by name.
+func structsIn(sources []source) map[string]*ast.StructType {
 	structs := map[string]*ast.StructType{}
 	for _, s := range sources {
 		for n := range ast.Preorder(s.file) {
@@ -68,6 +70,40 @@ func logWrappers(sources []source) map[string]bool {
 			}
 		}
 	}
+	return structs
+}
+
+// logHolders returns the struct types on the way from the Raft to its slice of entries, whatever their names. It
+// returns nil if there are several such slices, because each may hold only a part of the log.
+func logHolders(structs map[string]*ast.StructType) []string {
+	var ways [][]string
+	var visit func(way []string)
+	visit = func(way []string) {
+		for _, field := range structs[way[len(way)-1]].Fields.List {
+			_, isSlice := field.Type.(*ast.ArrayType)
+			for _, name := range field.Names {
+				if isSlice && rules.VariableOf(name.Name) == rules.Log {
+					ways = append(ways, way)
+				}
+			}
+			inner := cmp.Or(pointee(field.Type), types.ExprString(field.Type))
+			if structs[inner] != nil && !slices.Contains(way, inner) && !messageType.MatchString(inner) {
+				visit(append(slices.Clip(way), inner))
+			}
+		}
+	}
+
+	if structs[raftType] != nil {
+		visit([]string{raftType})
+	}
+	if len(ways) != 1 {
+		return nil
+	}
+	return ways[0]
+}
+
+// logWrappers returns the fields that hold the log as a struct. Such a field and the slice in it are the same variable.
+func logWrappers(structs map[string]*ast.StructType) map[string]bool {
 	if structs[raftType] == nil {
 		return nil
 	}
@@ -91,14 +127,14 @@ var (
 	messageType = regexp.MustCompile(`(?i)arg|req|repl|resp|msg|message|entry$|logger`)
 )
 
-// reports returns the reports that may follow statements of a file.
-func (s source) reports() (all []report) {
+// reports returns the reports that may follow statements of a file. See [logHolders] for holders.
+func (s source) reports(holders []string) (all []report) {
 	for _, d := range s.file.Decls {
 		f, ok := d.(*ast.FuncDecl)
 		if !ok || f.Body == nil {
 			continue
 		}
-		owners := ownersIn(f)
+		owners := ownersIn(f, holders)
 		ast.PreorderStack(f.Body, nil, func(n ast.Node, stack []ast.Node) bool {
 			if statement, ok := n.(ast.Stmt); ok && len(stack) > 0 && isInList(statement, stack[len(stack)-1]) {
 				all = append(all, s.reportsOf(statement, owners)...)
@@ -112,6 +148,10 @@ func (s source) reports() (all []report) {
 
 // isInList reports whether another statement can follow a statement.
 func isInList(statement ast.Stmt, parent ast.Node) bool {
+	switch statement.(type) {
+	case *ast.CaseClause, *ast.CommClause: // whose parent is a block of clauses
+		return false
+	}
 	switch parent := parent.(type) {
 	case *ast.BlockStmt, *ast.CaseClause:
 		return true
@@ -123,12 +163,13 @@ func isInList(statement ast.Stmt, parent ast.Node) bool {
 
 // ownersIn returns the names by which a function knows a pointer to the Raft or to its log, and the names of their
 // types. It leaves out a name that the function declares twice, because one of them may be something else.
-func ownersIn(f *ast.FuncDecl) map[string]string {
+func ownersIn(f *ast.FuncDecl, holders []string) map[string]string {
 	owners, declarations := map[string]string{}, map[string]int{}
 	declare := func(name ast.Expr, typeName string) {
 		if id, ok := name.(*ast.Ident); ok {
 			declarations[id.Name]++
-			if typeName == raftType || logType.MatchString(typeName) && !messageType.MatchString(typeName) {
+			isLog := logType.MatchString(typeName) && !messageType.MatchString(typeName)
+			if typeName == raftType || isLog || slices.Contains(holders, typeName) {
 				owners[id.Name] = typeName
 			}
 		}

@@ -13,16 +13,26 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// reported returns the fields and the arguments of the calls that withReports adds to some declarations.
-func reported(t *testing.T, code string) (calls []string) {
+func parsed(t *testing.T, code string) source {
 	s := source{path: "raft.go", data: []byte("package raft\n" + code), fset: token.NewFileSet()}
 	var err error
 	s.file, err = parser.ParseFile(s.fset, s.path, s.data, parser.ParseComments)
 	require.NoError(t, err)
+	return s
+}
+
+// rewritten returns a file with its reports, which must parse and keep its lines.
+func rewritten(t *testing.T, s source) string {
 	text := withReports([]source{s}, true)[0].text(nil, false)
-	_, err = parser.ParseFile(token.NewFileSet(), "", text, 0)
+	_, err := parser.ParseFile(token.NewFileSet(), "", text, 0)
 	require.NoError(t, err, text)
 	require.Equal(t, strings.Count(s.text(nil, false), "\n"), strings.Count(text, "\n"))
+	return text
+}
+
+// reported returns the fields and the arguments of the calls that withReports adds to some declarations.
+func reported(t *testing.T, code string) (calls []string) {
+	text := rewritten(t, parsed(t, code))
 	for _, m := range regexp.MustCompile(`raftcheckAssigned\(".*?", "(\w+)", (.*?)\)`).FindAllStringSubmatch(text, -1) {
 		calls = append(calls, m[1]+": "+m[2])
 	}
@@ -70,6 +80,28 @@ func TestWhichStatementsReport(t *testing.T) {
 	require.Empty(t, reported(t, "func f(args *AppendLogArgs) { args.Entries = nil }"))
 	require.Equal(t, []string{"votedFor: rf, nil, rf.votedFor"},
 		reported(t, "func (rf *Raft) f() { rf.vote++; rf.votedFor = 1 }"))
+}
+
+func TestNestedLog(t *testing.T) {
+	const code = "type Raft struct { *store }; type tail struct { ent []E }; func (u *tail) f() { u.ent = nil }\n"
+	require.Len(t, reported(t, code+"type store struct { tail; rf *Raft }"), 1)
+	require.Empty(t, reported(t, code+"type store struct { tail; entries []E }"), "a part of the log")
+}
+
+func TestCallsReportWhereverTheyAre(t *testing.T) {
+	for _, body := range []string{
+		"return CALL", "for !CALL {}", "if a {} else if ok := CALL; ok {}", "switch { case CALL: }",
+		"select { case done <- CALL: }", "again: for CALL { continue again }", "go func() { CALL }()",
+	} {
+		s := parsed(t, "func (rf *Raft) f() {"+strings.ReplaceAll(body, "CALL", `p.Call("Raft.Vote", a, b)`)+"}")
+		require.Contains(t, rewritten(t, s), `raftcheckAssigned("Raft.Vote"`)
+	}
+}
+
+func TestOmittedCodeHasNoReports(t *testing.T) {
+	s := parsed(t, "func f(rf *Raft) { rf.currentTerm++ }")
+	s.left = append(s.left, s.file.Decls[0])
+	require.NotContains(t, rewritten(t, s), "currentTerm")
 }
 
 // A plantedBug adds a statement to the Raft in testdata/2024.

@@ -7,6 +7,7 @@ import (
 	"go/types"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
@@ -19,12 +20,13 @@ func (s source) steps() (all []edit) {
 			continue
 		}
 		receiver := f.Recv.List[0].Names[0].Name
-		if receiver == "_" || ownersIn(f)[receiver] != raftType {
+		if receiver == "_" || ownersIn(f, nil)[receiver] != raftType {
 			continue
 		}
 
 		m := &methodSteps{source: s, method: f, receiver: receiver}
 		m.addBranches()
+		m.addCalls()
 		m.addChannelOperations()
 		all = append(all, m.found...)
 	}
@@ -95,6 +97,34 @@ func (m *methodSteps) branchOf(ancestors []ast.Node) string {
 				head += " {…} else"
 			}
 			return head
+		}
+	}
+	return ""
+}
+
+// addCalls lets a method report the statements that pass the name of an RPC to a function.
+func (m *methodSteps) addCalls() {
+	ast.PreorderStack(m.method.Body, nil, func(n ast.Node, stack []ast.Node) bool {
+		call, ok := n.(*ast.CallExpr)
+		if !ok || rpcOf(call) == "" {
+			return true
+		}
+		for i := len(stack) - 1; i > 0; i-- {
+			if statement, ok := stack[i].(ast.Stmt); ok && isInList(statement, stack[i-1]) {
+				m.add(statement.Pos(), rules.StepCall, rpcOf(call), "nil")
+				break
+			}
+		}
+		return true
+	})
+}
+
+// rpcOf returns the argument of a call that is a literal such as "Raft.AppendEntries", or "".
+func rpcOf(call *ast.CallExpr) string {
+	for _, argument := range call.Args {
+		text, err := strconv.Unquote(types.ExprString(argument))
+		if name, ok := strings.CutPrefix(text, raftType+"."); err == nil && ok && token.IsIdentifier(name) {
+			return text
 		}
 	}
 	return ""

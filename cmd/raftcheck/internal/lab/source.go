@@ -176,6 +176,7 @@ func (s source) text(imports map[*ast.ImportSpec]string, old bool) string {
 		if _, ok := n.(*ast.ImportSpec); ok {
 			text = `_ "fmt"`
 		}
+		edits = slices.DeleteFunc(edits, func(e edit) bool { return from < e.from && e.to < to })
 		edits = append(edits, edit{from, to, text})
 	}
 	for _, group := range s.file.Comments {

@@ -1,0 +1,172 @@
+package rules
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// This file explains an index that is out of range. The panic does not say which variable it came from, so a fact
+// names one only if it lies outside the log, at the position that the panic reports.
+
+// A boundsError has the numbers of a failed index or slice expression.
+type boundsError struct {
+	position int
+	limit    int  // the length, the capacity or the upper bound; 0 if position is negative
+	isLength bool // limit is the length of the slice
+}
+
+// outOfRange matches the runtime's bounds errors, whose type and fields are not exported.
+var outOfRange = regexp.MustCompile(`out of range \[:*(-?\d+)(:|\] with length |\] with capacity )?(\d*)`)
+
+func parseBoundsError(text string) (e boundsError, ok bool) {
+	match := outOfRange.FindStringSubmatch(text)
+	if match == nil {
+		return e, false
+	}
+	e.position, _ = strconv.Atoi(match[1])
+	e.limit, _ = strconv.Atoi(match[3])
+	e.isLength = match[2] == "] with length "
+	return e, true
+}
+
+// The names of the indexes in requests and calls.
+const (
+	prevLogIndex      = "the request's PrevLogIndex"
+	lastIncludedIndex = "the request's LastIncludedIndex"
+	snapshotArgument  = "the index passed to Snapshot"
+)
+
+// indexesInUse returns the indexes with which a replica may be reading its log, the most specific first.
+func (c *Checker) indexesInUse(replica int, now time.Duration, isApplier bool) (all []indexValue) {
+	m := c.variables.instances[replica]
+	add := func(key varKey) {
+		if i, ok := m.current(key); ok {
+			all = append(all, i)
+		}
+	}
+
+	if !isApplier {
+		all = m.indexesOfCalls(now)
+	}
+	if !isApplier && c.mayLead(replica, now) {
+		for _, v := range []Variable{NextIndex, MatchIndex} {
+			for follower := range c.models {
+				if follower != replica {
+					add(varKey{v, follower})
+				}
+			}
+		}
+	}
+	add(varKey{Variable: CommitIndex})
+	add(varKey{Variable: LastApplied})
+	return all
+}
+
+// indexesOfCalls returns the indexes in the request and in the call of Snapshot that a replica has just received.
+func (m *instanceVars) indexesOfCalls(now time.Duration) (all []indexValue) {
+	if m.request.Kind != 0 && m.request.At == now && m.flow.unanswered > 0 {
+		switch request := m.request.Message.Raft; request.Kind {
+		case raftiface.MessageAppendEntries:
+			all = append(all, indexValue{name: prevLogIndex, value: request.Prev.Index})
+		case raftiface.MessageInstallSnapshot:
+			all = append(all, indexValue{name: lastIncludedIndex, value: request.Last.Index})
+		}
+	}
+	if m.compaction.Kind != 0 && m.compaction.At == now {
+		all = append(all, indexValue{name: snapshotArgument, value: m.compaction.Index})
+	}
+	return all
+}
+
+// mayLead reports whether a replica has campaigned in its current term, and no other one has won. The vote that makes
+// it leader may have arrived in this instant, and then the model does not have it yet.
+func (c *Checker) mayLead(replica int, now time.Duration) bool {
+	cluster := c.models[replica]
+	term, ok := c.variables.instances[replica].termAt(now)
+	winner := cluster.leaders[term]
+	hasCampaigned := ok && term > 0 && cluster.replicas[replica].lastElection.term == term
+	return hasCampaigned && (winner == nil || winner.replica == replica)
+}
+
+// applying matches the functions that probably send entries to the service.
+var applying = regexp.MustCompile(`(?i)\.\w*appl(y|ie)`)
+
+// blameBounds names the index that fits the bounds error with which a replica has panicked.
+func (c *Checker) blameBounds(replica int, f Failure) blame {
+	m := c.variables.instances[replica]
+	e, isBounds := parseBoundsError(f.Quote)
+	log, hasLog := m.field(Log)
+	if !isBounds || !hasLog || e.isLength && e.limit != log.Len() {
+		return blame{}
+	}
+	if c.config.Compacts || len(c.config.Groups) > 1 { // The start of the log or the numbers of peers are unknown.
+		return blame{}
+	}
+
+	snapshot := c.models[replica].replicas[replica].snapshotIndex()
+	extent := fmt.Sprintf("the log has length %d", log.Len())
+	if snapshot > 0 {
+		extent += fmt.Sprintf(" and follows a snapshot up to index %d", snapshot)
+	}
+
+	for _, i := range c.indexesInUse(replica, f.At, slices.ContainsFunc(f.Places, applying.MatchString)) {
+		if !e.fits(i, snapshot, log.Len()) {
+			continue
+		}
+		if stale := m.describeStale(i); stale != "" {
+			return blame{fact: fmt.Sprintf("%s, and the failed index fits %s\n%s", extent, i.name, stale)}
+		}
+		return blame{fact: fmt.Sprintf("%s, and the failed index fits %v\n%s", extent, i, e.ruleFor(i, snapshot))}
+	}
+
+	if e.position > log.Len()+1 && snapshot <= e.position && e.position < snapshot+log.Len() {
+		return blame{fact: fmt.Sprintf("%s, so %d is valid as a log index, but not as a position in the slice. "+
+			"Every access must subtract the snapshot's index (§7)", extent, e.position)}
+	}
+	return blame{}
+}
+
+// fits reports whether an index lies outside a log, where the error has happened. It allows a difference of one,
+// because code also reads the next entry, and some logs have no placeholder for the snapshot.
+func (e boundsError) fits(i indexValue, snapshot, length int) bool {
+	position := i.value - snapshot
+	if i.variable == NextIndex {
+		position-- // PrevLogIndex
+	}
+	isNear := position-1 <= e.position && e.position <= position+1
+	if e.position < 0 {
+		return position < 0 && isNear
+	}
+
+	isLoopBound := i.variable == CommitIndex && e.position == length // A loop fails at the first missing entry.
+	return position >= length && e.position >= length && (isNear || isLoopBound)
+}
+
+// ruleFor returns what a replica must do about an index that fits the error.
+func (e boundsError) ruleFor(i indexValue, snapshot int) string {
+	isBefore := e.position < 0
+	switch {
+	case i.variable == NextIndex && isBefore && snapshot > 0:
+		return "if the entry before nextIndex is no longer in the log, the leader must send InstallSnapshot. " +
+			"It must check that under the same lock as it builds the request (§7)"
+	case i.variable == NextIndex:
+		return "nextIndex must stay between 1 and the last log index + 1, also after a late or repeated reply"
+	case i.name == prevLogIndex && !isBefore:
+		return "a follower must reject a request if its log has no entry at PrevLogIndex, before it reads that " +
+			"entry (Figure 2, AppendEntries, step 2)"
+	case i.variable == 0 || isBefore && (snapshot == 0 || i.variable == MatchIndex):
+		return "the code must check that the log has an entry at this index before it reads that entry"
+	case isBefore:
+		return "after a replica has installed a snapshot or restarted with one, it must commit and apply only " +
+			"the entries that follow the snapshot (§7)"
+	case i.variable == MatchIndex:
+		return "matchIndex must be PrevLogIndex + the number of entries of a request that was accepted in this term"
+	}
+	return "only entries that are in the log may be committed and applied, and those must never be removed " +
+		"(Figure 2, AppendEntries, steps 3 and 5)"
+}
