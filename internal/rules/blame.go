@@ -103,6 +103,9 @@ func (c *Checker) blameMessage(invalid *InvalidMessage, s sentMessage) blame {
 		if invalid.Rule == ElectionRestriction && len(invalid.Facts) == 1 { // Nothing suggests that it lost entries.
 			return firstOf(b, m.pointToHandler(s))
 		}
+		if invalid.advice == keepAfterSnapshot || invalid.advice == keepAfterRequest {
+			return firstOf(b, m.pointToShortening(since, at))
+		}
 		return b
 	case ConsistencyCheck:
 		return m.pointToHandler(s)
@@ -386,6 +389,21 @@ func (m *instanceVars) blameSnapshot(reply *trace.Event) blame {
 	}
 	return blameFor(a, "emptied the log when a snapshot arrived that ends before the acknowledged entry. Snapshots "+
 		"can arrive late, so a follower must ignore an old one, or keep the entries after it (Figure 13, step 6)")
+}
+
+// pointToShortening names the last assignment in an interval that left the log shorter, other than for the service's
+// call of Snapshot. A handler that has waited for a lock runs later than its request arrives, so the two are unrelated
+// in the records.
+func (m *instanceVars) pointToShortening(since, until time.Duration) blame {
+	log := m.of(Log)
+	a := log.lastChange(until, func(a *assignment) bool {
+		return a.at >= since && a.decreases() && log.lastChange(a.at, nil).value < a.before &&
+			a.at != m.compaction.At && !slices.Contains(a.site.Functions(), "Snapshot")
+	})
+	if a == nil {
+		return blame{}
+	}
+	return pointTo(a, "shortened the log from length %d to %d", a.before, a.value)
 }
 
 // blameUnsaved names the assignment that a message relies on, and that no save has followed.

@@ -238,3 +238,16 @@ func TestLeaderIgnoresRejections(t *testing.T) {
 	require.Contains(t, facts(), "A rejected heartbeat must also")
 	require.NotContains(t, facts(1), "heartbeat")
 }
+
+func TestShorteningByADelayedHandler(t *testing.T) {
+	explain := func(lengths ...int) string {
+		o := Observe(Config{Replicas: 3})
+		o.Begin(func() time.Duration { return time.Second })
+		for _, n := range lengths {
+			o.Assign(0, bubble.Assignment{Field: "log", Owner: o, Value: make([]int, n)})
+		}
+		return o.checker.variables.instances[0].pointToShortening(time.Second, time.Minute).fact
+	}
+	require.Contains(t, explain(9, 2), "from length 9 to 2")
+	require.Empty(t, explain(9, 2, 9), "the handler has rebuilt the log")
+}
