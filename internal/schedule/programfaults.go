@@ -74,6 +74,13 @@ func (g *generator) kill(at Moment) Moment {
 	return at
 }
 
+// killAtAck is like kill, but just after a write was acknowledged. A server that answers first then loses the write.
+func (g *generator) killAtAck(at Moment) Moment {
+	g.add(at, Action{Do: Await, For: Moment(time.Millisecond)}) // discards earlier triggers
+	g.add(at, Action{Do: Await, On: []sim.Trigger{sim.Acknowledges}, For: Moment(time.Second)})
+	return g.kill(at)
+}
+
 // killDuringStall stops a few goroutines in the middle of their work, and kills all servers before most of them resume.
 // Meanwhile a background goroutine may save a half-finished update, as in etcd's issue 13766.
 func (g *generator) killDuringStall(at Moment) Moment {

@@ -70,7 +70,7 @@ var families = []family{
 	},
 	{
 		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.", endsProcesses: true,
-		faults:     []fault{(*generator).kill, (*generator).kill, (*generator).shutdown},
+		faults:     []fault{(*generator).kill, (*generator).killAtAck, (*generator).shutdown},
 		exclusive:  []fault{(*generator).killDuringStall},
 		guarantees: []sim.Guarantee{scenario.DurableRetries},
 	},
