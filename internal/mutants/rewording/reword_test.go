@@ -76,7 +76,7 @@ var words = regexp.MustCompile(`[a-z]{2} | [a-z]{2}`)
 
 // forPrograms matches the literals with spaces that go, the shell or the runtime must understand, or that they wrote.
 var forPrograms = regexp.MustCompile("^[\"`]" + `(go |module |(\\n)?package |require |replace |import |//| select \{|` +
-	`(; )?raftcheckAssigned\(|chan (send|receive)"|WARNING: | \((durable|scan|leaked)\)")`)
+	`(; )?raftcheck(Assigned|Decoded)\(|chan (send|receive)"|WARNING: | \((durable|scan|leaked)\)")`)
 
 func isSentence(literal string) bool {
 	return words.MatchString(literal) && !forPrograms.MatchString(literal)

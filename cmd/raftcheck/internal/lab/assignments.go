@@ -17,11 +17,11 @@ import (
 // raftType is the name of the Raft's struct in the skeletons of all courses.
 const raftType = "Raft"
 
-// assignedFile declares raftcheckAssigned.
+// assignedFile declares raftcheckAssigned and raftcheckDecoded.
 const assignedFile = project.Generated + "assigned.go"
 
-// A report is a call of raftcheckAssigned beside a statement. It is on the same line, and evaluates only names. So the
-// code keeps its positions and its meaning.
+// A report is a call of raftcheckAssigned beside a statement, or one end of a call of raftcheckDecoded. It is on the
+// same line, and evaluates only names. So the code keeps its positions and its meaning.
 type report struct {
 	edit
 	variable rules.Variable
@@ -137,8 +137,8 @@ func (s source) reports(holders []string) (all []report) {
 		owners := ownersIn(f, holders)
 		ast.PreorderStack(f.Body, nil, func(n ast.Node, stack []ast.Node) bool {
 			if statement, ok := n.(ast.Stmt); ok && len(stack) > 0 && isInList(statement, stack[len(stack)-1]) {
+				all = append(all, s.reportsOfDecode(statement, owners)...) // A wrapper must close first.
 				all = append(all, s.reportsOf(statement, owners)...)
-				all = append(all, s.reportsOfDecode(statement, owners)...)
 			}
 			return true
 		})
@@ -303,8 +303,8 @@ func addressIn(n ast.Node, function *regexp.Regexp) ast.Expr {
 	return nil
 }
 
-// reportsOfDecode returns a report for each variable that a statement decodes in place. The reports are deferred,
-// because no statement can follow a call in the condition of an if statement.
+// reportsOfDecode returns the reports for the variables that a statement decodes in place. It wraps a call in
+// raftcheckDecoded where it can, because no statement can follow a call in a condition, which may also skip the call.
 func (s source) reportsOfDecode(statement ast.Stmt, owners map[string]string) (all []report) {
 	switch statement.(type) {
 	case *ast.IfStmt, *ast.AssignStmt, *ast.ExprStmt:
@@ -312,20 +312,52 @@ func (s source) reportsOfDecode(statement ast.Stmt, owners map[string]string) (a
 		return nil
 	}
 
-	at := s.offset(statement.Pos())
-	ast.Inspect(statement, func(n ast.Node) bool {
+	ast.PreorderStack(statement, nil, func(n ast.Node, stack []ast.Node) bool {
 		target := addressIn(n, decoding)
 		p, ok := pathOf(target)
-		if v := p.variable(owners); ok && v != 0 && p.index == nil {
-			field := p.fields[len(p.fields)-1]
-			call := fmt.Sprintf("defer func() { raftcheckAssigned(%q, %q, %s, nil, %s) }(); ",
-				s.quote(n), field, p.root, types.ExprString(target))
-			all = append(all, report{edit{at, at, call}, v, field})
+		v := p.variable(owners)
+		if !ok || v == 0 || p.index != nil {
+			_, isBlock := n.(*ast.BlockStmt) // whose statements have their own reports
+			return !isBlock
 		}
-		_, isBlock := n.(*ast.BlockStmt) // whose statements have their own reports
-		return !isBlock
+
+		field := p.fields[len(p.fields)-1]
+		insert := func(pos token.Pos, code string) {
+			all = append(all, report{edit{s.offset(pos), s.offset(pos), code}, v, field})
+		}
+		args := fmt.Sprintf("%q, %q, %s", s.quote(n), field, p.root)
+		switch {
+		case needsOneValue(stack):
+			insert(n.Pos(), "raftcheckDecoded(")
+			insert(n.End(), fmt.Sprintf(", %s, &%s)", args, types.ExprString(target)))
+		case !slices.ContainsFunc(stack, isConditional):
+			insert(statement.End(), fmt.Sprintf("; raftcheckAssigned(%s, nil, %s)", args, types.ExprString(target)))
+		}
+		return false
 	})
 	return all
+}
+
+// needsOneValue reports whether a call with these ancestors must have exactly one result, as raftcheckDecoded requires.
+func needsOneValue(ancestors []ast.Node) bool {
+	switch parent := ancestors[len(ancestors)-1].(type) {
+	case *ast.AssignStmt:
+		return len(parent.Lhs) == len(parent.Rhs)
+	case *ast.CallExpr:
+		return len(parent.Args) > 1
+	case *ast.ExprStmt, *ast.ParenExpr:
+		return false
+	}
+	return true
+}
+
+// isConditional reports whether a node may skip some of its children.
+func isConditional(n ast.Node) bool {
+	switch n.(type) {
+	case *ast.IfStmt, *ast.BinaryExpr:
+		return true
+	}
+	return false
 }
 
 // reportsOfSend returns a report for a send to the service. It comes before the statement, because goroutines wait at a

@@ -33,7 +33,7 @@ func rewritten(t *testing.T, s source) string {
 // reported returns the fields and the arguments of the calls that withReports adds to some declarations.
 func reported(t *testing.T, code string) (calls []string) {
 	text := rewritten(t, parsed(t, code))
-	for _, m := range regexp.MustCompile(`raftcheckAssigned\(".*?", "(\w+)", (.*?)\)`).FindAllStringSubmatch(text, -1) {
+	for _, m := range regexp.MustCompile(`raftcheck\w+\(.*?", "(\w+)", (.*?)\)`).FindAllStringSubmatch(text, -1) {
 		calls = append(calls, m[1]+": "+m[2])
 	}
 	return calls
@@ -59,7 +59,11 @@ func TestWhichStatementsReport(t *testing.T) {
 		"applyCh <- *msg":                                   {"applyCh: applyCh, nil, msg"},
 
 		"atomic.StoreInt32(&rf.role, 1)":           {"role: rf, nil, rf.role"},
-		"if ok { if d.Decode(&rf.log) != nil {} }": {"log: rf, nil, rf.log"},
+		"if ok { if d.Decode(&rf.log) != nil {} }": {"log: rf, &rf.log"},
+		"if ok || d.Decode(&rf.log) != nil {}":     {"log: rf, &rf.log"},
+		"if err := d.Decode(&rf.log); ok {}":       {"log: rf, &rf.log"},
+		"d.Decode(&rf.log)":                        {"log: rf, nil, rf.log"},
+		"n, err := d.Decode(&rf.log)":              {"log: rf, nil, rf.log"},
 		"l := &raftLog{}; l.entries = nil":         nil,
 
 		"for rf.lastApplied = 0; ok; rf.lastApplied++ {}": nil, // no statement can follow there
@@ -120,6 +124,8 @@ var plantedBugs = []plantedBug{
 		"election/LateVoteRequests", "replaced its vote in the call that granted the second one"},
 	{"obeys", "*answer = r.disk.Term", "true", "r.disk.Term = term", "",
 		"election/ReElection", `decreased the term from \d+ to \d+`},
+	{"decodes", "r.role = candidate", "true", `_ = json.NewDecoder(bytes.NewBufferString("0")).Decode(&r.applied)`, "",
+		"agreement/LeaderFailure", `decreased the last applied index from \d+ to 0`},
 	{"stays", "for i := range r.next {", "true", "r.disk.Term += 1", "",
 		"election/InitialElection", "changed the term, but the replica is leader after that"},
 	{"unsaved", "r.countVote()\n	args", "true", "r.disk.Term += 2", "",
@@ -151,7 +157,7 @@ var plantedBugs = []plantedBug{
 // TestSummaryNamesTheStatement tests one program with many bugs, of which an environment variable chooses one.
 func TestSummaryNamesTheStatement(t *testing.T) {
 	t.Parallel()
-	changes := []string{`"sync"`, `"os"; "sync"`}
+	changes := []string{`"sync"`, `"encoding/json"; "os"; "sync"`}
 	for _, b := range plantedBugs {
 		changes = append(changes, b.before, fmt.Sprintf("if os.Getenv(%q) == %q && %s {\n%s // %s\n%s\n}\n%s",
 			"BUG", b.name, b.when, b.statement, b.name, b.then, b.before))
@@ -163,7 +169,8 @@ func TestSummaryNamesTheStatement(t *testing.T) {
 	for _, b := range plantedBugs {
 		t.Run(b.name, func(t *testing.T) {
 			before, _, _ := strings.Cut(string(code), " // "+b.name+"\n")
-			statement, line := regexp.QuoteMeta(b.statement), 1+strings.Count(before, "\n")
+			statement := regexp.QuoteMeta(strings.TrimPrefix(b.statement, "_ = "))
+			line := 1 + strings.Count(before, "\n")
 			target.Env = []string{"BUG=" + b.name}
 			catch(t, target, b.scenario,
 				fmt.Sprintf("\n1\\. .*\n(.*\n){1,3}.*`%s` \\(raft.go:%d in .*\\) %s", statement, line, b.fact))

@@ -9,3 +9,9 @@ import raftcheckGlue "github.com/raftcheck/raftcheck/adapters/lab/glue"
 func raftcheckAssigned(statement, field string, owner, index, value interface{}) {
 	raftcheckGlue.Assigned(statement, field, owner, index, value)
 }
+
+// raftcheckDecoded wraps a call that has decoded into target, and returns the call's result.
+func raftcheckDecoded[R, T interface{}](result R, call, field string, owner interface{}, target *T) R {
+	raftcheckGlue.Assigned(call, field, owner, nil, *target)
+	return result
+}
