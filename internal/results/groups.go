@@ -102,7 +102,7 @@ func (r Run) violatedClaim() string {
 // addFacts sets the fields that describe a group.
 func (r *Results) addFacts(g *Group) {
 	failure := g.Runs[0].Failure
-	g.Claim = cmp.Or(rules.Property(failure.Bug).Claim(), g.Runs[0].violatedClaim(), failure.Property.Claim())
+	g.Claim = cmp.Or(failure.BugClaim(), g.Runs[0].violatedClaim(), failure.Property.Claim())
 	for _, fact := range firstN(failure.Facts(), maxGroupFacts) {
 		g.Facts = append(g.Facts, firstLines(fact, maxLinesOfFact))
 	}

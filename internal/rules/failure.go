@@ -122,6 +122,14 @@ func (f Failure) Explanation() Explanation {
 	}
 }
 
+// BugClaim returns the requirement that [Failure.Bug] violates, or "" if it has none of its own.
+func (f Failure) BugClaim() string {
+	if f.Bug == notAppended {
+		return "a follower must append the entries that it acknowledges (§5.3)"
+	}
+	return Property(f.Bug).Claim()
+}
+
 // Facts returns all facts in the order in which people read them.
 func (f Failure) Facts() []string { return slices.Concat(f.What, f.Reasons(), f.Context) }
 

@@ -28,3 +28,9 @@ func TestEachKindIsListedOnce(t *testing.T) {
 	e := Explanation{Kinds: []raftiface.FactKind{raftiface.FactLostRename}}
 	require.Equal(t, e.Kinds, Failure{}.Explained(e, e).Kinds)
 }
+
+func TestClaimFitsTheBug(t *testing.T) {
+	require.Contains(t, Failure{Property: PersistBeforeReply, Bug: notAppended}.BugClaim(), "must append")
+	require.Equal(t, OneVote.Claim(), Failure{Property: ElectionSafety, Bug: string(OneVote)}.BugClaim())
+	require.Empty(t, Failure{Property: OneVote}.BugClaim())
+}
