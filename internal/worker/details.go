@@ -68,8 +68,7 @@ func (e Execution) files() map[string][]byte {
 	return files
 }
 
-// writeEvent writes an event of trace.txt. Only a replay has the contents of messages, so they get lines of their own,
-// which a comparison of two traces skips.
+// writeEvent writes an event of trace.txt. The content of a message, which only a replay has, gets its own line.
 func writeEvent(w io.Writer, e trace.Event) {
 	fmt.Fprintln(w, e)
 	if (e.Kind == trace.Sent || e.Kind == trace.Delivered) && e.Message.Content != "" {
