@@ -93,7 +93,7 @@ func (s *task) newAudit(f *saved.Failure, replay results.Run) *audit {
 // add examines a run that shows no violation.
 func (a *audit) add(r results.Run) {
 	const isSame = false
-	countVariation(&a.counts, r, isSame, saved.Passes(r, a.failure.Property) && a.failure.IsCheckedBy(r))
+	countVariation(&a.counts, a.failure, r, isSame)
 	completed := saved.Operations(r)
 	a.unseen = slices.DeleteFunc(a.unseen, func(kind string) bool { return slices.Contains(completed, kind) })
 

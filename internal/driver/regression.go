@@ -67,7 +67,11 @@ func (s *task) isSavedFailure(failed results.Run) bool {
 // Otherwise the code has changed, and the bug may have become rarer.
 func (s *task) inheritCounts(failed results.Run) {
 	if f := s.regression.Failure; f.Trace != "" && f.Trace == failed.Trace {
-		_ = saved.SetBefore(filepath.Dir(failed.Report), f.Before) // A replay tells the user if counts are missing.
+		dir := filepath.Dir(failed.Report)
+		if again, err := saved.Read(dir); err == nil {
+			again.Before = f.Before
+			_ = again.Write(dir) // A replay tells the user if counts are missing.
+		}
 	}
 }
 

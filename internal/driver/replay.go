@@ -178,6 +178,9 @@ func describeEvent(events []runfile.Event, i int) string {
 	if e.Datagram != "" {
 		text += fmt.Sprintf(" (%d bytes, %s)", e.Size, e.Datagram)
 	}
+	if content := cmp.Or(e.Content, e.Short); content != "" {
+		text += "  " + strings.ReplaceAll(content, "\n", " ")
+	}
 
 	nodes := ""
 	switch {

@@ -45,6 +45,12 @@ func TestComparisonIgnoresPrintedLines(t *testing.T) {
 	require.NotEmpty(t, compareTraces("a", eventsOf(halted), "b", eventsOf(printed)))
 }
 
+func TestDifferenceShowsContents(t *testing.T) {
+	a := []runfile.Event{{Kind: trace.Sent, Datagram: "1", Content: "{Success:true}"}}
+	b := []runfile.Event{{Kind: trace.Sent, Datagram: "2", Content: "{Success:false}"}}
+	require.Regexp(t, "Success:true.*\n.*Success:false", compareTraces("a", a, "b", b))
+}
+
 func TestShiftedLinesLeaveATraceTheSame(t *testing.T) {
 	before := trace.Event{Kind: trace.Stalled, Text: "waited 1ms at raft.go:99"}
 	after := trace.Event{Kind: trace.Stalled, Text: "waited 1ms at raft.go:100"}

@@ -101,7 +101,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 	case s.plan.isWhatIf(): // Changes name exact times, which no variation has.
 	case debugger.Requested() != nil: // Debugging needs only this run.
 	case failsAgain && request.For > 0:
-		err = s.topUp(ctx, request, o)
+		err = s.topUp(ctx, request, f, o)
 	case saved.Passes(r.Run, f.Property):
 		err = s.confirm(ctx, f, o, request.For)
 	}
@@ -145,21 +145,23 @@ func (s *task) keep(r *run) error {
 }
 
 // topUp improves the saved failure rate while the replay still fails.
-func (s *task) topUp(ctx context.Context, request *saved.Request, o *saved.Outcome) error {
+func (s *task) topUp(ctx context.Context, request *saved.Request, f *saved.Failure, o *saved.Outcome) error {
 	counts := o.Before
-	if o.Divergence != "" { // The saved counts are those of code that behaves differently.
+	if o.Divergence != "" || len(o.ChangedTest) > 0 { // The saved counts are those of other code.
 		counts = saved.Counts{}
 	}
 	if counts.IsWellMeasured() {
 		return nil
 	}
 
-	counts, err := s.measure(ctx, o.Run, counts, request.For)
+	counts, err := s.measure(ctx, f, o.Run, counts, request.For)
 	if !counts.IsWellMeasured() && counts.Checked() < o.Before.Checked() {
 		return err // The measurement was cut short, so the saved one says more.
 	}
 	o.Before = counts
-	return cmp.Or(err, saved.SetBefore(request.Dir, counts))
+	f.Before = counts
+	f.Test = s.hashTest()
+	return cmp.Or(err, f.Write(request.Dir))
 }
 
 // DefaultConfirmTime is how long a replay usually may run variations to confirm a fix, unless the user chooses a time.
@@ -194,7 +196,7 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 		}
 		// Only the property is compared, because an edit can change the line number in a signature.
 		isSame := r.Failure != nil && r.Failure.Property == f.Property
-		countVariation(&o.Now, r.Run, isSame, saved.Passes(r.Run, f.Property) && f.IsCheckedBy(r.Run))
+		countVariation(&o.Now, f, r.Run, isSame)
 		if r.IsViolation() {
 			failed = &r
 			break

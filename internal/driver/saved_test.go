@@ -119,11 +119,29 @@ func TestShortMeasurementKeepsTheBaseline(t *testing.T) {
 	answerWith(s)
 	request := &saved.Request{Dir: t.TempDir()} // without any time
 	require.NoError(t, runfile.WriteDir(request.Dir, map[string][]byte{runfile.ReplayName: f.Encode()}))
-	require.NoError(t, s.topUp(t.Context(), request, &saved.Outcome{Run: r, Divergence: "differs", Before: f.Before}))
+	before := f.Before
+	require.NoError(t, s.topUp(t.Context(), request, f, &saved.Outcome{Run: r, Divergence: "differs", Before: before}))
 
 	after, err := saved.Read(request.Dir)
 	require.NoError(t, err)
-	require.Equal(t, f.Before, after.Before)
+	require.Equal(t, before, after.Before)
+}
+
+func TestChangedTestIsMeasuredAgain(t *testing.T) {
+	s, unchecked, f := savedTask(t)
+	f.Test = map[string]string{"TestA": "old"}
+	s.plan.HashTest = func(_, _ string) map[string]string { return map[string]string{"TestA": "new"} }
+	failed := s.Result(7, 3, &rules.Failure{Property: f.Property})
+	unchecked.MessagesRead = 0
+	answerWith(s, append([]results.Run{unchecked}, slices.Repeat([]results.Run{failed}, 10)...)...)
+	request := &saved.Request{Dir: t.TempDir(), For: time.Minute}
+	o := &saved.Outcome{Run: failed, Before: f.Before, ChangedTest: f.ChangedTest(s.hashTest())}
+	require.NoError(t, s.topUp(t.Context(), request, f, o))
+
+	after, err := saved.Read(request.Dir)
+	require.NoError(t, err)
+	require.Equal(t, saved.Counts{Failed: 10, Unchecked: 1}, after.Before)
+	require.Equal(t, s.hashTest(), after.Test)
 }
 
 func TestRegressionRepeatsItsConditions(t *testing.T) {

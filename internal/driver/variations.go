@@ -56,15 +56,14 @@ func (s *task) variations(ctx context.Context, seed uint64, first, last int) ite
 	}
 }
 
-// countVariation adds a variation to counts. isSame means that it shows the failure in question, and passes
-// that it was checked for that failure until its end.
-func countVariation(counts *saved.Counts, r results.Run, isSame, passes bool) {
+// countVariation adds a variation of a failure to counts. isSame means that it shows that failure.
+func countVariation(counts *saved.Counts, f *saved.Failure, r results.Run, isSame bool) {
 	switch {
 	case isSame:
 		counts.Failed++
 	case r.IsViolation():
 		counts.Other++
-	case !passes || r.NotReached != "":
+	case !saved.Passes(r, f.Property) || !f.IsCheckedBy(r) || r.NotReached != "":
 		counts.Unchecked++
 	default:
 		counts.Passed++
@@ -74,7 +73,7 @@ func countVariation(counts *saved.Counts, r results.Run, isSame, passes bool) {
 // measure continues counts with further variations of a failed run, until they suffice or the time is over. A fix can
 // only be confirmed against this failure rate, which cannot be measured once the user has edited the code.
 func (s *task) measure(
-	ctx context.Context, failed results.Run, counts saved.Counts, limit time.Duration,
+	ctx context.Context, f *saved.Failure, failed results.Run, counts saved.Counts, limit time.Duration,
 ) (saved.Counts, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -83,7 +82,7 @@ func (s *task) measure(
 			return counts, err
 		}
 		isSame := r.Signature == failed.Signature && r.Excuse == failed.Excuse
-		countVariation(&counts, r.Run, isSame, saved.Passes(r.Run, failed.Failure.Property))
+		countVariation(&counts, f, r.Run, isSame)
 		if counts.IsWellMeasured() {
 			break
 		}
@@ -101,7 +100,11 @@ func (s *task) measureBriefly(ctx context.Context, failed results.Run, dir strin
 	if !failed.IsViolation() || failed.Failure.Property == rules.ResourceLimit || s.plan.isWhatIf() {
 		return
 	}
-	// Neither error affects the test's verdict. A replay tells the user if the counts are too low.
-	counts, _ := s.measure(ctx, failed, saved.Counts{}, min(max(runs*failed.Wall, minTime), maxTime))
-	_ = saved.SetBefore(dir, counts)
+	// No error affects the test's verdict. A replay tells the user if the counts are too low.
+	f, err := saved.Read(dir)
+	if err != nil {
+		return
+	}
+	f.Before, _ = s.measure(ctx, f, failed, saved.Counts{}, min(max(runs*failed.Wall, minTime), maxTime))
+	_ = f.Write(dir)
 }

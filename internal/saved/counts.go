@@ -78,8 +78,9 @@ func (c Counts) MayBeHiddenIn(now Counts) bool {
 	deviation := math.Sqrt(pooled * (1 - pooled) * (share(1, c.Total()) + share(1, now.Total())))
 	isSignificant := unchecked-share(c.Unchecked, c.Total()) > minDeviations*deviation
 
-	// After a real fix, the runs that failed miss their target state about as often as the others did.
-	ifFixed := share(c.Unchecked, c.Total()-c.Failed)
+	// After a real fix, the runs that failed miss their target state about as often as the others did. There may
+	// have been few others or none, so the estimate uses Laplace's rule of succession.
+	ifFixed := share(c.Unchecked+1, c.Total()-c.Failed+2)
 	ifHidden := share(c.Unchecked+c.Failed, c.Total())
 	return isSignificant && unchecked > ifFixed+minHidden*(ifHidden-ifFixed)
 }

@@ -24,6 +24,12 @@ import (
 // Schema identifies the format of replay.json.
 const Schema = "raftcheck/replay/1"
 
+// A key of [Failure.Test] is the name of a Go declaration, unless it has one of these prefixes.
+const (
+	FieldPrefix = "field:" // a field of the YAML file
+	FilePrefix  = "file:"  // a path relative to the YAML file
+)
+
 // A Failure is the content of replay.json.
 type Failure struct {
 	Schema string `json:"schema"`
@@ -47,7 +53,7 @@ type Failure struct {
 	Inputs map[string]string `json:"inputs,omitempty"`
 	// Conditions are those under which the run failed.
 	Conditions Conditions `json:"conditions,omitzero"`
-	// Test has a hash of each part of the user's test, by names such as "the code of TestRaft". It is empty if the
+	// Test has a hash of each part of the user's test, as it was when Before was measured. It is empty if the
 	// user wrote no test, as in a lab, or if its source was unavailable.
 	Test map[string]string `json:"test,omitempty"`
 	// Before counts the variations that ran while the code still had the bug.
@@ -118,13 +124,8 @@ func (f Failure) Encode() []byte {
 	return append(data, '\n')
 }
 
-// SetBefore updates [Failure.Before] of the failure in a directory.
-func SetBefore(dir string, before Counts) error {
-	f, err := Read(dir)
-	if err != nil {
-		return err
-	}
-	f.Before = before
+// Write replaces replay.json in the failure's directory.
+func (f *Failure) Write(dir string) error {
 	return os.WriteFile(filepath.Join(dir, runfile.ReplayName), f.Encode(), 0o666)
 }
 
@@ -138,7 +139,7 @@ func (f *Failure) ChangedInputs(now map[string]string) (changes []string) {
 	return changes
 }
 
-// ChangedTest names the parts of [Failure.Test] that were edited, added or removed.
+// ChangedTest returns the keys of [Failure.Test] whose parts were edited, added or removed.
 func (f *Failure) ChangedTest(now map[string]string) []string {
 	if len(f.Test) == 0 {
 		return nil

@@ -102,3 +102,9 @@ func TestRegressions(t *testing.T) {
 	_, _, err = Regressions(base, chaos)
 	require.ErrorContains(t, err, "broken.json")
 }
+
+func TestFixOfABugThatAlwaysShowed(t *testing.T) {
+	before := Counts{Failed: 10}
+	require.False(t, before.MayBeHiddenIn(Counts{Passed: 24, Unchecked: 16}))
+	require.True(t, before.MayBeHiddenIn(Counts{Passed: 20, Unchecked: 80}))
+}

@@ -13,16 +13,20 @@ import (
 
 var (
 	// harmlessCall matches the functions that only print, or that only concern package testing.
-	harmlessCall = regexp.MustCompile(`^(print(ln)?|(fmt|log)\.Print(f|ln)?|.+\.Logf|tb?\.(Log|Helper|Parallel))$`)
+	harmlessCall = regexp.MustCompile(`^(print(ln)?|fmt\.Print(f|ln)?|.+\.Logf|tb?\.(Log|Helper|Parallel)|` +
+		`(.+\.)?(s?log|\w*[lL]ogger)\.(Print|Debug|Info|Warn|Error)(f|ln|Context)?)$`)
+	// standardStreams are the writers for which fmt.Fprint only logs. Any other may be a client's connection.
+	standardStreams = []string{"os.Stdout", "os.Stderr"}
 	// plainName matches the names of subtests in which package testing changes only the spaces.
 	plainName = regexp.MustCompile(`^[\w .=-]+$`)
 	// descriptionFields identify a literal that describes a scenario or a system to raftcheck.
 	descriptionFields = []string{"Claim", "Make", "Connect"}
 	// ignoredFields are those of such a literal that are labels, or that a replay compares by their values.
-	ignoredFields = []string{"Name", "Version", "Claim", "Options", "Features", "Settings"}
+	ignoredFields = []string{"Name", "Version", "Claim", "Features", "Settings"}
 )
 
 // writeSyntax writes the parts of a syntax tree that can affect the run, and returns the names that they use.
+// The name in a selector keeps its leading dot.
 func (t Test) writeSyntax(w io.Writer, root ast.Node) (uses []string) {
 	ast.PreorderStack(root, nil, func(node ast.Node, stack []ast.Node) bool {
 		var parent ast.Node
@@ -35,7 +39,9 @@ func (t Test) writeSyntax(w io.Writer, root ast.Node) (uses []string) {
 
 		fmt.Fprintf(w, "%d %T %v\n", len(stack), node, ownContent(node))
 		selector, _ := parent.(*ast.SelectorExpr)
-		if name, ok := node.(*ast.Ident); ok && (selector == nil || selector.Sel != name) {
+		if name, ok := node.(*ast.Ident); ok && selector != nil && selector.Sel == name {
+			uses = append(uses, "."+name.Name)
+		} else if ok {
 			uses = append(uses, name.Name)
 		}
 		// A replay keeps the value that Choose returned, and notices if it is no longer offered.
@@ -77,16 +83,35 @@ func (t Test) isIrrelevant(node, parent ast.Node) bool {
 	case *ast.AssignStmt:
 		return len(node.Lhs) == 1 && strings.HasSuffix(types.ExprString(node.Lhs[0]), ".Known")
 	case *ast.KeyValueExpr:
-		has := func(name string) bool { return field(parent, name) != nil }
-		return slices.Contains(ignoredFields, types.ExprString(node.Key)) && slices.ContainsFunc(descriptionFields, has)
+		return isIrrelevantField(node, parent)
 	}
 	return t.isOtherScenario(node)
+}
+
+func isIrrelevantField(pair *ast.KeyValueExpr, literal ast.Node) bool {
+	const translate = "Translate" // the only option that is code; a replay compares the others by their values
+	key := types.ExprString(pair.Key)
+	switch {
+	case isOptions(literal):
+		return key != translate
+	case isOptions(pair.Value):
+		return field(pair.Value, translate) == nil
+	}
+	has := func(name string) bool { return field(literal, name) != nil }
+	return slices.Contains(ignoredFields, key) && slices.ContainsFunc(descriptionFields, has)
+}
+
+func isOptions(node ast.Node) bool {
+	literal, ok := node.(*ast.CompositeLit)
+	return ok && literal.Type != nil && types.ExprString(literal.Type) == "raftiface.Options"
 }
 
 func (t Test) isIrrelevantCall(call *ast.CallExpr) bool {
 	const firstScenario = 2 // among the arguments of RunScenarios
 	function := types.ExprString(call.Fun)
 	switch {
+	case strings.HasPrefix(function, "fmt.Fprint") && len(call.Args) > 0:
+		return slices.Contains(standardStreams, types.ExprString(call.Args[0]))
 	case function == "t.Run" && len(call.Args) > 0:
 		name := stringOf(call.Args[0])
 		return plainName.MatchString(name) && !strings.Contains(t.Name, "/"+strings.ReplaceAll(name, " ", "_"))

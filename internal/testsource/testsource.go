@@ -13,8 +13,7 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
-	"reflect"
-	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -28,33 +27,36 @@ type Test struct {
 	Functions []any
 }
 
-// Hashes returns a hash for each declaration of the test, by a description for users. It skips unreadable files.
+// Hashes returns a hash for each declaration of the test, by its name. It skips unreadable files.
 func (t Test) Hashes() map[string]string {
-	x := index{positions: token.NewFileSet(), isRead: map[string]bool{}, declarations: map[string][]ast.Node{}}
+	x := newIndex()
 	entries, _ := os.ReadDir(t.Dir)
 	for _, entry := range entries {
 		if isTestFile(entry.Name()) {
 			x.read(filepath.Join(t.Dir, entry.Name()))
 		}
 	}
+	selectors := x.selectors() // of test files only, because the others may have the system under test
+
 	function, _, _ := strings.Cut(t.Name, "/")
 	pending := []string{function, "TestMain", "init"}
 	for _, f := range t.Functions {
-		pending = append(pending, x.readFunction(f)...)
+		pending = append(pending, x.readFunction(t.Dir, f)...)
 	}
 
 	hashes := map[string]string{}
 	for i := 0; i < len(pending); i++ {
-		nodes := x.declarations[pending[i]]
-		description := "the code of " + pending[i]
-		if len(nodes) == 0 || hashes[description] != "" {
+		name := pending[i]
+		pending = append(pending, selectors[name]...)
+		nodes := x.declarations[name]
+		if len(nodes) == 0 || hashes[name] != "" {
 			continue
 		}
 		hash := sha256.New()
 		for _, node := range nodes {
 			pending = append(pending, t.writeSyntax(hash, node)...)
 		}
-		hashes[description] = fmt.Sprintf("%.8x", hash.Sum(nil))
+		hashes[name] = fmt.Sprintf("%.8x", hash.Sum(nil))
 	}
 	return hashes
 }
@@ -66,6 +68,10 @@ type index struct {
 	positions    *token.FileSet
 	isRead       map[string]bool       // by path
 	declarations map[string][]ast.Node // by name; methods are under the name of their type
+}
+
+func newIndex() index {
+	return index{positions: token.NewFileSet(), isRead: map[string]bool{}, declarations: map[string][]ast.Node{}}
 }
 
 // read adds the declarations of a file, once.
@@ -110,25 +116,28 @@ func declaredNames(node ast.Node) []*ast.Ident {
 	return nil
 }
 
-// readFunction adds the file of a function that is not in a test file, and names the declarations around the function.
-func (x index) readFunction(function any) (names []string) {
-	value := reflect.ValueOf(function)
-	if value.Kind() != reflect.Func || value.IsNil() {
-		return nil
-	}
-	path, line := runtime.FuncForPC(value.Pointer()).FileLine(value.Pointer())
-	if isTestFile(path) {
-		return nil
-	}
-
-	x.read(path)
+// selectors maps each selector, such as ".NewForTest", to the declarations that it may use without naming them
+// otherwise: exported ones, and the methods of types that are declared outside of the index.
+func (x index) selectors() map[string][]string {
+	selectors := map[string][]string{}
+	isType := func(node ast.Node) bool { _, ok := node.(*ast.TypeSpec); return ok }
 	for name, nodes := range x.declarations {
 		for _, node := range nodes {
-			start, end := x.positions.Position(node.Pos()), x.positions.Position(node.End())
-			if start.Filename == path && start.Line <= line && line <= end.Line {
-				names = append(names, name)
+			switch method := methodName(node); {
+			case method == "" && token.IsExported(name):
+				selectors["."+name] = append(selectors["."+name], name)
+			case method != "" && !slices.ContainsFunc(nodes, isType):
+				selectors["."+method] = append(selectors["."+method], name)
 			}
 		}
 	}
-	return names
+	return selectors
+}
+
+// methodName returns the name of the method that a node declares, or "".
+func methodName(node ast.Node) string {
+	if f, ok := node.(*ast.FuncDecl); ok && f.Recv != nil {
+		return f.Name.Name
+	}
+	return ""
 }

@@ -26,7 +26,19 @@ func program(batch int) programiface.Program {
 	return programiface.Program{Name: "mine", Args: args(threshold, batch), Model: model, Connect: new(client).connect}
 }
 
+func NewForTest() *Raft { return newRaft(16) }
+
+func (s *Store) shrink() { s.size = 18 }
+
+type fake struct{}
+
+func (fake) shrink() { use(20) }
+
+func translate() { use(21) }
+
 func TestA(t *testing.T) {
+	raft.NewForTest().store.shrink()
+	use(raftiface.Implementation{Make: start, Options: raftiface.Options{Translate: translate, MaxMessage: 22}})
 	impl := wrap(program(12), raftiface.Choose(c, "n", 13))
 	t.Run("my case", func(t *testing.T) {
 		suites.RunScenarios(t, impl,
@@ -54,12 +66,19 @@ func TestOnlyRelevantEditsChangeAHash(t *testing.T) {
 		{"12", "1", "TestA"},
 		{"Crash", "Connect", "TestA"},
 		{"[1:]", "[:1]", "TestA"},
+		{"16", "1", "NewForTest"},
+		{"18", "1", "Store"},
+		{"20", "1", ""},
+		{"21", "1", "translate"},
+		{"22", "1", ""},
+		{"// more", `fmt.Fprintf(conn, "GET")`, "TestA"},
+		{"// more", `fmt.Fprintf(os.Stderr, "a"); slog.Info("b"); logger.Printf("c"); c.log.Debugf("d")`, ""},
 		{"11", "1", ""},
 		{"13", "13, 1", ""},
 		{"14", "1", ""},
 		{"15", "1", ""},
 		{"holds", "must hold", ""},
-		{`"mine", `, "\"ours\", // a comment\nOptions: known,\n", ""},
+		{`"mine", `, "\"ours\", // a comment\nOptions: raftiface.Options{Known: known},\n", ""},
 		{"c.Crash", `t.Log("here"); c.Crash`, ""},
 		{"// more", "impl.Known = nil", ""},
 		{"// more", `t.Run("new", TestB)`, ""},
@@ -71,7 +90,7 @@ func TestOnlyRelevantEditsChangeAHash(t *testing.T) {
 		changed := ""
 		for name := range before {
 			if before[name] != now[name] {
-				changed += strings.TrimPrefix(name, "the code of ")
+				changed += name
 			}
 		}
 		require.Equal(t, c.changed, changed, "%+v", c)
@@ -80,7 +99,18 @@ func TestOnlyRelevantEditsChangeAHash(t *testing.T) {
 
 func TestFunctionsOutsideOfTestFiles(t *testing.T) {
 	var unset func()
-	hashes := Test{Dir: t.TempDir(), Functions: []any{stringOf, unset, nil}}.Hashes()
+	hashes := Test{Dir: ".", Functions: []any{stringOf, unset, nil}}.Hashes()
 	require.Len(t, hashes, 1)
-	require.Contains(t, hashes, "the code of stringOf")
+	require.Contains(t, hashes, "stringOf")
+}
+
+func TestMethodValues(t *testing.T) {
+	hashes := Test{Dir: ".", Functions: []any{index{}.read, new(strings.Builder).Reset}}.Hashes()
+	require.Contains(t, hashes, "index")
+	require.Contains(t, hashes, "Builder")
+}
+
+func TestTrimmedPaths(t *testing.T) {
+	require.FileExists(t, untrim(".", "github.com/raftcheck/raftcheck/internal/testsource/syntax.go"))
+	require.FileExists(t, untrim(".", "github.com/stretchr/testify@v1.0.0/require/doc.go"))
 }

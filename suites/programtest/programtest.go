@@ -10,6 +10,8 @@
 package programtest
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/catalog"
@@ -34,10 +36,8 @@ func Run(t *testing.T, p programiface.Program) {
 	}
 
 	test := gotest.Test{
-		System: build(t, p, testing.CoverMode() != ""),
-		Functions: func(string) []any {
-			return []any{p.Args, p.Init, p.Env, p.Files, p.Connect, p.Generate, p.Model.Init, p.Model.Step}
-		},
+		System:    build(t, p, testing.CoverMode() != ""),
+		Functions: func(string) []any { return functionsOf(p) },
 		Adjust: func(plan *driver.Plan) {
 			plan.DeterminismAdvice = "" // A program has its own deterministic runtime, and needs no raftcheck exact.
 			plan.LiveLogs = true
@@ -69,6 +69,18 @@ func ExpectFailure(t *testing.T, p programiface.Program, scenarioName, property 
 	// The program is often an old version, whose lines must not be mixed into the coverage of the current one.
 	const cover = false
 	expected.Find(t, func() scenario.System { return build(t, p, cover) })
+}
+
+// functionsOf returns the functions of a description that can affect a verdict, always in the same order.
+func functionsOf(p programiface.Program) []any {
+	functions := []any{
+		p.Args, p.Init, p.Env, p.Files, p.Connect, p.Generate, p.Decode,
+		p.Model.Init, p.Model.Step, p.Model.Equal, p.Model.Partition,
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Admin)) {
+		functions = append(functions, p.Admin[name])
+	}
+	return functions
 }
 
 // build compiles the program, with the race detector if the test has it.

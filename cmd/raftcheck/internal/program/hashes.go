@@ -7,16 +7,21 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/raftcheck/raftcheck/internal/saved"
 )
 
 var (
 	// serverFields say how the servers start. A replay compares the other fields, except client, by their values.
 	serverFields = []string{"command", "upgrade-from", "init", "env", "files"}
-	// configExtensions tell the files that configure a server from those with its code.
-	configExtensions = []string{
-		".cfg", ".conf", ".ini", ".json", ".properties", ".sh", ".toml", ".xml", ".yaml", ".yml",
+	// codeExtensions are those of source files that a command can run. Configuration files can have any name.
+	codeExtensions = []string{
+		".c", ".cc", ".cjs", ".clj", ".cpp", ".cs", ".dart", ".erl", ".escript", ".ex", ".exs", ".fsx", ".go",
+		".groovy", ".hs", ".java", ".jl", ".js", ".kts", ".lisp", ".lua", ".mjs", ".ml", ".mts", ".php", ".pl",
+		".py", ".rb", ".rkt", ".rs", ".scala", ".scm", ".swift", ".tcl", ".ts",
 	}
 	// relativePath matches a word that may name a file in the directory of the YAML file.
 	relativePath = regexp.MustCompile(`[\pL\pN_./-]+`)
@@ -43,22 +48,26 @@ func hashTest(name string) (map[string]string, error) {
 			continue
 		}
 		value := fmt.Sprint(fields[field]) // It sorts the keys of maps.
-		hashes["the field "+field+" of the YAML file"] = hashText(value)
+		hashes[saved.FieldPrefix+field] = hashText(value)
 
 		for _, word := range relativePath.FindAllString(value, -1) {
 			path := filepath.Join(".", word) // It follows {{.Dir}}, or is relative.
-			if field != "client" && !slices.Contains(configExtensions, filepath.Ext(path)) {
+			text, ok := readText(filepath.Join(filepath.Dir(name), path))
+			if field != "client" && isCode(path, text) {
 				isServerCode[path] = true
 			}
-			if isServerCode[path] {
-				continue
-			}
-			if text, ok := readText(filepath.Join(filepath.Dir(name), path)); ok {
-				hashes["the file "+path] = hashText(text)
+			if ok && !isServerCode[path] {
+				hashes[saved.FilePrefix+path] = hashText(text)
 			}
 		}
 	}
 	return hashes, nil
+}
+
+// isCode reports whether a file is a program. A .sh file is not, because it usually just passes flags to one.
+func isCode(path, text string) bool {
+	extension := filepath.Ext(path)
+	return slices.Contains(codeExtensions, extension) || extension != ".sh" && strings.HasPrefix(text, "#!")
 }
 
 // readText reads a small text file. It rejects executables, which a fix of the server may rebuild too.

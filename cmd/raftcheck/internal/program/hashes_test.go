@@ -29,14 +29,22 @@ func TestChangedTest(t *testing.T) {
 	f := saved.Failure{Test: hashes("", "")}
 
 	for _, c := range []struct{ old, new, want string }{
-		{"=10", "=10000", "the field command of the YAML file"},
-		{"name: mine", "env: {A: b}", "the field env of the YAML file"},
-		{"batch 5", "batch 1", "the file a.conf"},
-		{"read()", "cached()", "the file client.py"},
+		{"=10", "=10000", "field:command"},
+		{"name: mine", "env: {A: b}", "field:env"},
+		{"batch 5", "batch 1", "file:a.conf"},
+		{"read()", "cached()", "file:client.py"},
 		{"buggy()", "correct()", ""},
 		{"mine", "ours", ""},
 		{"\n", "\n\n# a comment\n", ""},
 	} {
 		require.Equal(t, c.want, strings.Join(f.ChangedTest(hashes(c.old, c.new)), ", "))
 	}
+}
+
+func TestConfigurationIsNotCode(t *testing.T) {
+	for _, name := range []string{"config", "my.cnf", "a.hcl", ".env", "sys.config"} {
+		require.False(t, isCode(name, "batch = 5\n"), name)
+	}
+	require.False(t, isCode("start.sh", "#!/bin/sh\n"))
+	require.True(t, isCode("server", "#!/usr/bin/python3\n"))
 }

@@ -79,7 +79,9 @@ func (r *replay) locatePackage(ctx context.Context) error {
 		return fmt.Errorf("go list does not find the package %s here: run this in its module", name)
 	}
 	r.base = found.Dir
-	if r.sharesTreeWith(found.Dir) { // A go.mod from the download could replace the package's dependencies.
+	// A go.mod from the download could replace the package's dependencies. Without that risk the directory stays,
+	// because the user's arguments may have relative paths.
+	if r.sharesTreeWith(found.Dir) && !usesSameModules(ctx, found.Dir) {
 		r.workDir = found.Dir
 	}
 	return r.checkOwnCode(found.Dir)
@@ -97,6 +99,19 @@ func (r *replay) ownPackages(ctx context.Context) []string {
 	list.Dir = r.workDir
 	listing, _ := list.Output() // The build reports the errors.
 	return coverage.Packages(string(listing))
+}
+
+// usesSameModules reports whether the go command uses the same go.mod and go.work in dir as in the working directory.
+func usesSameModules(ctx context.Context, dir string) bool {
+	filesIn := func(dir string) (string, error) {
+		command := exec.CommandContext(ctx, "go", "env", "GOMOD", "GOWORK")
+		command.Dir = dir
+		output, err := command.Output()
+		return string(output), err
+	}
+	here, errHere := filesIn("")
+	there, errThere := filesIn(dir)
+	return errHere == nil && errThere == nil && here == there
 }
 
 // command returns the front end's command for the saved run. debug may be nil.

@@ -78,7 +78,7 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 		return cli.NotChecked, fmt.Sprintf("PASSES WITH A CHANGED TEST: %s, but you have changed:\n  %s\n"+
 			"If the bug was there, such as a wrong setting or a mistake in an adapter, you have fixed it.\n"+
 			"Otherwise the change may only hide the bug, so undo it and replay again.",
-			counts, strings.Join(o.ChangedTest, "\n  "))
+			counts, strings.Join(describeParts(o.ChangedTest), "\n  "))
 	case o.IsFixed():
 		return cli.Passed, fmt.Sprintf("FIXED: %s.\nTo keep it as a regression test, copy %s into %s.",
 			counts, r.request.Dir, filepath.Join(r.base, saved.RegressionsDir))
@@ -141,4 +141,18 @@ func (r *replay) suggestShrunk() string {
 		return ""
 	}
 	return fmt.Sprintf("\nThe same failure in %s has fewer faults, so replaying that may be faster.", dir)
+}
+
+// describeParts returns a phrase for each of some keys of [saved.Failure.Test].
+func describeParts(keys []string) (phrases []string) {
+	for _, key := range keys {
+		phrase := "the code of " + key
+		if field, ok := strings.CutPrefix(key, saved.FieldPrefix); ok {
+			phrase = "the field " + field + " of the YAML file"
+		} else if path, ok := strings.CutPrefix(key, saved.FilePrefix); ok {
+			phrase = "the file " + path
+		}
+		phrases = append(phrases, phrase)
+	}
+	return phrases
 }

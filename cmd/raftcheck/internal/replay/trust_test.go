@@ -93,3 +93,26 @@ func TestDownloadCannotVouchForItself(t *testing.T) {
 		require.ErrorContains(t, err, "never tested")
 	}
 }
+
+func TestDirectoryChangesOnlyForOtherModules(t *testing.T) {
+	t.Setenv("GOWORK", "")
+	root := inCheckout(t, fstest.MapFS{
+		"go.mod":         {Data: []byte("module a.test/m\ngo 1.21\n")},
+		"p/p.go":         {Data: []byte("package p")},
+		"art/mod/go.mod": {Data: []byte("module evil\ngo 1.21\nrequire a.test/m v0.0.0\nreplace a.test/m => ../..\n")},
+		"art/ws/go.work": {Data: []byte("go 1.21\nuse ../..\n")},
+	})
+	// Otherwise the go command may leave a process that writes to the temporary home directory.
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	require.NoError(t, exec.Command("go", "telemetry", "off").Run())
+	pkg := filepath.Join(root, "p")
+	require.NoError(t, saved.Trust(pkg))
+
+	for here, want := range map[string]string{".": "", "art/mod": pkg, "art/ws": pkg} {
+		t.Chdir(filepath.Join(root, here))
+		r := replay{failure: &saved.Failure{Origin: saved.Origin{FrontEnd: saved.GoTest, Package: "a.test/m/p"}}}
+		r.request.Dir = filepath.Join(root, "art/run")
+		require.NoError(t, r.locate(t.Context()), here)
+		require.Equal(t, want, r.workDir, here)
+	}
+}

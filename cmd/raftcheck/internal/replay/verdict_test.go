@@ -76,3 +76,8 @@ func TestDownloadedCodeDoesNotRun(t *testing.T) {
 		require.Contains(t, output.String(), want)
 	}
 }
+
+func TestPartsOfATestAreDescribed(t *testing.T) {
+	require.Equal(t, []string{"the code of TestA", "the field env of the YAML file", "the file a.conf"},
+		describeParts([]string{"TestA", "field:env", "file:a.conf"}))
+}
