@@ -80,6 +80,44 @@ func (r *resigningRaft) GetState() (term int, isLeader bool) {
 	return term, isLeader && !r.hasResigned.Load()
 }
 
+// An eventLoopRaft answers GetState after a moment, or never if it is killed in between.
+type eventLoopRaft struct {
+	*fakeRaft
+	isAsked *atomic.Bool
+	ended   *atomic.Bool
+}
+
+func (r eventLoopRaft) GetState() (term int, isLeader bool) {
+	if r.env.Me == 0 {
+		r.isAsked.Store(true)
+		time.Sleep(50 * time.Millisecond)
+		for r.isKilled() && !r.ended.Load() {
+			time.Sleep(time.Second)
+		}
+	}
+	return r.fakeRaft.GetState()
+}
+
+func TestMonitorOutlivesACallIntoACrashedReplica(t *testing.T) {
+	var isAsked, ended atomic.Bool
+	impl, fakes := fakeImplementation(), &fakeCluster{}
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		return eventLoopRaft{fakes.newRaft(env), &isAsked, &ended}, nil
+	}
+
+	var shown, actual int
+	Run(t, configFor(impl), 0, func(c *Cluster) {
+		defer ended.Store(true)
+		c.Until(time.Second, isAsked.Load)
+		c.Crash(0)
+		c.Sleep(time.Second)
+		shown = c.LastShown(1).Term
+		actual = c.Term(1)
+	})
+	require.Positive(t, actual)
+	require.Equal(t, actual, shown)
+}
+
 func TestCommandIsAppliedWhileThereIsNoLeader(t *testing.T) {
 	for name, test := range map[string]struct {
 		outage time.Duration // of replica 2

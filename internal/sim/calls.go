@@ -109,10 +109,13 @@ const callCheckInterval = 95 * time.Millisecond
 // watchCalls runs on its own goroutine until the end of the run, and reports calls that do not return although virtual
 // time advances. It also publishes the virtual time to the watchdog, which handles the case that time stops.
 func (s *Sim) watchCalls() {
+	var crashed *Instance
 	for !isClosed(s.lifecycle.closing) {
 		s.net.Sleep(callCheckInterval)
 		s.lifecycle.clock.Store(int64(s.Now()))
 		bubble.CollectGarbage()
+		crashed = s.replaceStuckMonitor(crashed)
+
 		c := s.overdueCall()
 		if c == nil || s.IsStopping() {
 			continue

@@ -30,8 +30,13 @@ func (s *Sim) PollStates(ask func(node int)) {
 		}
 		wereLong := s.stalls.areLong() // GetState may return only after the stalls
 		for i, n := range s.nodes {
-			if s.IsUp(i) {
+			if in := n.running(); in != nil {
+				s.lifecycle.polled.Store(in)
 				ask(i)
+				isCurrent := s.lifecycle.polled.CompareAndSwap(in, nil)
+				if !isCurrent {
+					return
+				}
 			}
 			if s.IsUp(i) { // it can crash while it answers
 				isDelayed := wereLong || s.stalls.areLong() || n.storage.isSlow() || s.isChanged()
@@ -39,6 +44,20 @@ func (s *Sim) PollStates(ask func(node int)) {
 			}
 		}
 	}
+}
+
+// replaceStuckMonitor starts a new [Sim.PollStates] if the present one still waits for a crashed instance. A replica
+// with an event loop may never answer a call that was pending at its crash. It returns the next call's argument.
+func (s *Sim) replaceStuckMonitor(crashed *Instance) *Instance {
+	isStuck := crashed != nil && s.lifecycle.polled.CompareAndSwap(crashed, nil)
+	if isStuck {
+		s.lifecycle.background.Go(s.system.Monitor)
+		return nil
+	}
+	if in := s.lifecycle.polled.Load(); in != nil && in.IsDown() {
+		return in
+	}
+	return nil
 }
 
 // FollowMessages is a [Hooks.Monitor] for nodes that cannot be asked for their state. It periodically records the term

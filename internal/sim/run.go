@@ -24,6 +24,9 @@ type lifecycle struct {
 	clock      atomic.Int64    // the virtual time, for the watchdog outside of the bubble
 	printed    atomic.Int64    // bytes that nodes printed
 	hasPaused  atomic.Bool     // for [Config.Debug]
+
+	// polled is the instance whose state the current [Sim.PollStates] is waiting for, or nil.
+	polled atomic.Pointer[Instance]
 }
 
 // Run starts the nodes, runs a scenario in virtual time, and returns the checked result. The first failure ends the
