@@ -72,7 +72,11 @@ func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
 		switch {
 		case v != nil:
 			breakpoint.Crashed()
-			s.ReportPanic(v, debug.Stack(), "replica %d panicked in %s: %v", node, name, v)
+			note := ""
+			if in.IsDown() && name != "Kill" {
+				note = ". It had been killed, but a call may overlap Kill or follow it, and must then return normally"
+			}
+			s.ReportPanic(v, debug.Stack(), "replica %d panicked in %s: %v%s", node, name, v, note)
 		case !returned && !in.IsDown(): // A peer may end the goroutines of a killed replica.
 			s.ReportPanic(nil, debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
 		}
