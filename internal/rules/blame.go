@@ -313,7 +313,7 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 	m := c.variables.instances[replica]
 	becameLeader := m.of(Role).lastChange(at, func(a *assignment) bool { return makesLeader.MatchString(a.statement) })
 	if becameLeader == nil {
-		return blame{}
+		return c.blameIncrementAfterVictory(replica, term, at)
 	}
 
 	cluster := c.models[replica]
@@ -335,10 +335,35 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 		b := blameFor(newTerm, "changed the term, but the replica is leader after that, without an election")
 		return b.asSoleCause()
 	}
+	if campaign := cluster.replicas[replica].lastElection.term; lacksVotes && 0 < campaign && campaign < term {
+		return pointTo(becameLeader, "made it leader in term %d, but its last election was that of term %d. Under the "+
+			"lock with which it becomes leader, a replica must check that it is still a candidate in the term "+
+			"whose votes it has counted (§5.2)", term, campaign).asSoleCause()
+	}
 	if lacksVotes {
 		return pointTo(becameLeader, "made it leader")
 	}
 	return blame{}
+}
+
+// increments matches a statement that adds one to a variable.
+var increments = regexp.MustCompile(`\+\+$|\+=? *1$`)
+
+// blameIncrementAfterVictory names the statement that has moved the winner of an election on to the next term, before
+// it ever acted as leader of the term that it won.
+func (c *Checker) blameIncrementAfterVictory(replica, term int, at time.Duration) blame {
+	cluster := c.models[replica]
+	won := term - 1
+	hasWon := cluster.replicas[replica].lastElection.term == won && cluster.missingVotes(replica, won) == ""
+	if !hasWon || cluster.leaders[won] != nil || c.unelected(replica, term) == nil {
+		return blame{}
+	}
+	a := c.variables.instances[replica].of(CurrentTerm).lastChange(at, nil)
+	if a == nil || a.value != term || !increments.MatchString(a.statement) {
+		return blame{}
+	}
+	return pointTo(a, "raised the term to %d, but the election that the replica won was that of term %d. "+
+		"A winner keeps its term, and only a new election increments it (§5.2)", term, won).asSoleCause()
 }
 
 // makesFollower matches a statement that makes a replica a follower.

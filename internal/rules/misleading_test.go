@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Each of these tests has events that look like those of another bug. The facts must state what happened.
@@ -72,6 +73,27 @@ func TestPanicDoesNotBlameNextIndex(t *testing.T) {
 	e := l.checker.ExplainPanic(1, Failure{At: 5 * time.Second})
 	require.Empty(t, e.Causes)
 	require.Contains(t, e.Context[0], "a snapshot up to index 14")
+}
+
+// Replica 0 wins term 1, and is first seen as leader in term 2. The code that sends its requests is correct.
+func TestLeaderOfTheTermAfterItsVictory(t *testing.T) {
+	explain := func(setTerm, setRole string) string {
+		s := &script{saves: map[int]int{}}
+		s.request(0, 1, requestVote(1, Entry{}), yes(1))
+		s.request(0, 3, requestVote(1, Entry{}), yes(1))
+		c := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+		for _, e := range s.events {
+			c.Check(e)
+		}
+		c.variables.instances[0].histories = map[varKey]*varHistory{
+			{Variable: CurrentTerm}: {changes: []assignment{{statement: setTerm, at: time.Second, order: 1, value: 2}}},
+			{Variable: Role}:        {changes: []assignment{{statement: setRole, at: 2 * time.Second, order: 2}}},
+		}
+		return c.blameLeader(0, 2, time.Minute).fact
+	}
+	require.Contains(t, explain("rf.term++", "rf.role = role"), "A winner keeps its term")
+	require.Contains(t, explain("rf.term = args.Term", "rf.role = leader"), "still a candidate")
+	require.Empty(t, explain("rf.term = args.Term", "rf.role = role"))
 }
 
 func TestEmptySnapshot(t *testing.T) {
