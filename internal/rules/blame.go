@@ -412,8 +412,9 @@ func (m *instanceVars) blameSnapshot(reply *trace.Event) blame {
 	if final := m.of(Log).lastChange(a.at, nil); final == nil || final.value > placeholders {
 		return pointTo(a, "shortened the log when a snapshot arrived") // perhaps only by what the snapshot covers
 	}
-	return blameFor(a, "emptied the log when a snapshot arrived that ends before the acknowledged entry. Snapshots "+
-		"can arrive late, so a follower must ignore an old one, or keep the entries after it (Figure 13, step 6)")
+	return blameFor(a, "cut the log to length %d when a snapshot arrived that ends before the acknowledged entry. "+
+		"Snapshots can arrive late, so a follower must ignore an old one, or keep the entries after it "+
+		"(Figure 13, step 6)", a.value)
 }
 
 // pointToShortening names the last assignment in an interval that left the log shorter, other than for the service's

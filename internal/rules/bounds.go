@@ -44,8 +44,12 @@ const (
 // indexesInUse returns the indexes with which a replica may be reading its log, the most specific first.
 func (c *Checker) indexesInUse(replica int, now time.Duration, isApplier bool) (all []indexValue) {
 	m := c.variables.instances[replica]
+	var unmatched []indexValue // Every leader starts with these, so they are the weakest suspects.
 	add := func(key varKey) {
-		if i, ok := m.current(key); ok {
+		i, ok := m.current(key)
+		if ok && i.variable == MatchIndex && i.value <= 0 {
+			unmatched = append(unmatched, i)
+		} else if ok {
 			all = append(all, i)
 		}
 	}
@@ -53,7 +57,7 @@ func (c *Checker) indexesInUse(replica int, now time.Duration, isApplier bool) (
 	if !isApplier {
 		all = m.indexesOfCalls(now)
 	}
-	if !isApplier && c.mayLead(replica, now) {
+	if !isApplier && c.hasWon(replica, now) {
 		for _, v := range []Variable{NextIndex, MatchIndex} {
 			for follower := range c.models {
 				if follower != replica {
@@ -64,7 +68,7 @@ func (c *Checker) indexesInUse(replica int, now time.Duration, isApplier bool) (
 	}
 	add(varKey{Variable: CommitIndex})
 	add(varKey{Variable: LastApplied})
-	return all
+	return append(all, unmatched...)
 }
 
 // indexesOfCalls returns the indexes in the request and in the call of Snapshot that a replica has just received.
@@ -93,19 +97,40 @@ func (c *Checker) mayLead(replica int, now time.Duration) bool {
 	return hasCampaigned && (winner == nil || winner.replica == replica)
 }
 
+// hasWon reports whether a replica's messages, votes or role show that it has won its current term.
+func (c *Checker) hasWon(replica int, now time.Duration) bool {
+	if !c.mayLead(replica, now) {
+		return false
+	}
+	r := c.models[replica].replicas[replica]
+	campaign := r.lastElection
+	if r.ledTerm == campaign.term || c.models[replica].missingVotes(replica, campaign.term) == "" {
+		return true
+	}
+
+	roles := c.variables.instances[replica].of(Role)
+	role := roles.lastChange(now, nil)
+	if role == nil || role.at <= campaign.at {
+		return false
+	}
+	hasGivenUp := role.hasBefore && role.value == roles.changes[0].value // No replica starts as leader.
+	return !hasGivenUp
+}
+
 // applying matches the functions that probably send entries to the service.
 var applying = regexp.MustCompile(`(?i)\.\w*appl(y|ie)`)
 
-// blameBounds names the index that fits the bounds error with which a replica has panicked.
-func (c *Checker) blameBounds(replica int, f Failure) blame {
+// blameBounds names the index that fits the bounds error with which a replica has panicked. isAmbiguous means
+// that other indexes fit as well.
+func (c *Checker) blameBounds(replica int, f Failure) (b blame, isAmbiguous bool) {
 	m := c.variables.instances[replica]
 	e, isBounds := parseBoundsError(f.Quote)
 	log, hasLog := m.field(Log)
 	if !isBounds || !hasLog || e.isLength && e.limit != log.Len() {
-		return blame{}
+		return blame{}, false
 	}
 	if c.config.Compacts || len(c.config.Groups) > 1 { // The start of the log or the numbers of peers are unknown.
-		return blame{}
+		return blame{}, false
 	}
 
 	snapshot := c.models[replica].replicas[replica].snapshotIndex()
@@ -114,30 +139,40 @@ func (c *Checker) blameBounds(replica int, f Failure) blame {
 		extent += fmt.Sprintf(" and follows a snapshot up to index %d", snapshot)
 	}
 
-	for _, i := range c.indexesInUse(replica, f.At, slices.ContainsFunc(f.Places, applying.MatchString)) {
-		if !e.fits(i, snapshot, log.Len()) {
-			continue
-		}
+	fitting := c.indexesInUse(replica, f.At, slices.ContainsFunc(f.Places, applying.MatchString))
+	fitting = slices.DeleteFunc(fitting, func(i indexValue) bool { return !e.fits(i, snapshot, log.Len()) })
+	if len(fitting) > 0 {
+		i := fitting[0]
+		b.fact = fmt.Sprintf("%s, and the failed index fits %v", extent, i)
+		isPastEnd := e.position >= 0 && i.variable != 0
+		mayBeLast := isPastEnd && i.position(snapshot) == log.Len() // in a log without a placeholder
 		if stale := m.describeStale(i); stale != "" {
-			return blame{fact: fmt.Sprintf("%s, and the failed index fits %s\n%s", extent, i.name, stale)}
+			b.fact = fmt.Sprintf("%s, and the failed index fits %s\n%s", extent, i.name, stale)
+		} else if !mayBeLast && !m.isShifted {
+			b.fact += "\n" + e.ruleFor(i, snapshot)
 		}
-		return blame{fact: fmt.Sprintf("%s, and the failed index fits %v\n%s", extent, i, e.ruleFor(i, snapshot))}
+		return b, len(fitting) > 1
 	}
 
 	if e.position > log.Len()+1 && snapshot <= e.position && e.position < snapshot+log.Len() {
 		return blame{fact: fmt.Sprintf("%s, so %d is valid as a log index, but not as a position in the slice. "+
-			"Every access must subtract the snapshot's index (§7)", extent, e.position)}
+			"Every access must subtract the snapshot's index (§7)", extent, e.position)}, false
 	}
-	return blame{}
+	return blame{}, false
+}
+
+// position returns where the code reads for an index, in a log that begins with a placeholder for the snapshot.
+func (i indexValue) position(snapshot int) int {
+	if i.variable == NextIndex {
+		return i.value - snapshot - 1 // PrevLogIndex
+	}
+	return i.value - snapshot
 }
 
 // fits reports whether an index lies outside a log, where the error has happened. It allows a difference of one,
 // because code also reads the next entry, and some logs have no placeholder for the snapshot.
 func (e boundsError) fits(i indexValue, snapshot, length int) bool {
-	position := i.value - snapshot
-	if i.variable == NextIndex {
-		position-- // PrevLogIndex
-	}
+	position := i.position(snapshot)
 	isNear := position-1 <= e.position && e.position <= position+1
 	if e.position < 0 {
 		return position < 0 && isNear

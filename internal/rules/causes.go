@@ -138,7 +138,8 @@ func (c *Checker) addLeadership(invalid *InvalidMessage, s sentMessage) {
 			invalid.addCause(fmt.Sprintf("replica %d never requested votes in term %d", sender, s.Term))
 		}
 		shown := m.vars[sender].shown
-		if shown.Kind != 0 && (shown.Term > s.Term || shown.Term == s.Term && !shown.Leader) {
+		hasGetState := c.safety != nil // The state of a service is inferred from its messages.
+		if hasGetState && shown.Kind != 0 && (shown.Term > s.Term || shown.Term == s.Term && !shown.Leader) {
 			invalid.addCause(fmt.Sprintf("at %.6fs, GetState of replica %d returned term %d and isLeader = %t",
 				shown.At.Seconds(), sender, shown.Term, shown.Leader))
 		}

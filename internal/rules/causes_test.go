@@ -2,6 +2,7 @@ package rules
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -282,4 +283,17 @@ func TestRejectionWithoutTerm(t *testing.T) {
 		}
 		require.Equal(t, term == 0, strings.Contains(s.obstacles(), "the rejection has Term"))
 	}
+}
+
+func TestServicesHaveNoGetState(t *testing.T) {
+	c := newMessageLog(3).checker
+	c.variables.recordEvent(trace.Event{Kind: trace.Shown, Term: 2}, nil)
+	explain := func() string {
+		invalid := &InvalidMessage{Rule: ElectionSafety}
+		c.addLeadership(invalid, sentMessage{Message: appendEntries(1, Entry{}, 0).Raft})
+		return fmt.Sprintf("%#v", invalid)
+	}
+	require.Contains(t, explain(), "GetState of")
+	c.safety = nil
+	require.NotContains(t, explain(), "GetState of")
 }

@@ -58,10 +58,11 @@ func fieldsFor(v Variable, owner reflect.Value, parents ...reflect.Type) (all []
 	return all
 }
 
-// field returns the field of the Raft that holds a variable. ok is false unless there is exactly one.
+// field returns the field of the Raft that holds a variable. ok is false unless there is exactly one, and
+// the code reports its indexes.
 func (m *instanceVars) field(v Variable) (f namedField, ok bool) {
 	all := fieldsFor(v, reflect.ValueOf(m.raft))
-	if len(all) != 1 {
+	if len(all) != 1 || !m.hasIndexes {
 		return f, false
 	}
 	return all[0], true
@@ -92,6 +93,9 @@ func (m *instanceVars) current(key varKey) (i indexValue, ok bool) {
 func (m *instanceVars) describeStale(i indexValue) string {
 	terms := m.of(CurrentTerm)
 	if i.set == nil || terms == nil || i.variable != NextIndex && i.variable != MatchIndex {
+		return ""
+	}
+	if i.variable == MatchIndex && i.value <= 0 { // A new slice may have reset it to the same value.
 		return ""
 	}
 	campaign := terms.lastChange(terms.latest.at, nil)

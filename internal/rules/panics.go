@@ -21,8 +21,8 @@ func (c *Checker) ExplainPanic(replica int, panicked Failure) Explanation {
 		return Explanation{}
 	}
 	f := Failure{Context: m.describe(r.snapshotIndex(), now)}
-	bounds := c.blameBounds(replica, panicked)
-	if bounds.fact != "" {
+	bounds, isAmbiguous := c.blameBounds(replica, panicked)
+	if bounds.fact != "" && !isAmbiguous {
 		f.Context = nil // The other variables would only distract.
 	} else if next, ok := m.field(NextIndex); ok && r.ledTerm > 0 && strings.Contains(panicked.Quote, "out of range") {
 		f.Context = append(f.Context, c.describeNextIndex(replica, next, now))

@@ -151,6 +151,8 @@ type instanceVars struct {
 	restored int // the index of the snapshot with which it started
 	// isShifted means that its variables count entries in another way than the service does.
 	isShifted bool
+	// hasIndexes means that some replica has reported an index. Code with its own numbering reports none.
+	hasIndexes bool
 
 	// request is the last request that the instance received.
 	request trace.Event
@@ -272,7 +274,7 @@ func (v variables) recordEvent(e trace.Event, saves []int) {
 		earlier := v.instances[e.From]
 		earlier.forgetOldInstances()
 		v.instances[e.From] = &instanceVars{
-			bootedAt: e.At, earlier: earlier, isShifted: earlier.isShifted,
+			bootedAt: e.At, earlier: earlier, isShifted: earlier.isShifted, hasIndexes: earlier.hasIndexes,
 			hasAppended: earlier.hasAppended, followerCommit: earlier.followerCommit,
 		}
 	case trace.Halted:
@@ -340,6 +342,12 @@ func (o *Observer) Assign(replica int, reported bubble.Assignment) {
 		return
 	}
 	a.value = value
+	switch where.Variable {
+	case CommitIndex, LastApplied, NextIndex, MatchIndex:
+		for _, instance := range v.instances {
+			instance.hasIndexes = true
+		}
+	}
 	if m.histories == nil {
 		m.histories = map[varKey]*varHistory{}
 	}
