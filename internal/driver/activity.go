@@ -33,7 +33,7 @@ func (s *task) observing(job worker.Job, got func(worker.Answer) error) func(wor
 		case current.Variation < job.LastVariation:
 			current.Variation++
 			s.observe(current)
-		case job.ExpectedTrace != "" && !a.Last:
+		case job.Shrink && job.ExpectedTrace != "" && !a.Last:
 			current.Phase = results.Shrinking
 			s.observe(current)
 		}

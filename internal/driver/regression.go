@@ -54,24 +54,22 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
 	return shown, nil
 }
 
-// isSavedFailure reports whether a failed run violates the property for which the task's regression was saved. The
-// user knows that failure, so it is neither shrunk nor measured again.
+// isSavedFailure reports whether a failed run is exactly the one that the task's regression has saved. The user knows
+// that failure, so it is neither shrunk nor measured again. Any other run may show a new bug.
 func (s *task) isSavedFailure(failed results.Run) bool {
 	if s.regression == nil || s.regression.Failure == nil {
 		return false
 	}
-	return failed.Failure.Property == s.regression.Failure.Property
+	f := s.regression.Failure
+	return f.Trace != "" && f.Trace == failed.Trace && f.Property == failed.Failure.Property
 }
 
-// inheritCounts stores the regression's failure rate beside the report of a run, if that is exactly the saved run.
-// Otherwise the code has changed, and the bug may have become rarer.
+// inheritCounts stores the regression's failure rate beside the report of a run that has repeated the saved failure.
 func (s *task) inheritCounts(failed results.Run) {
-	if f := s.regression.Failure; f.Trace != "" && f.Trace == failed.Trace {
-		dir := filepath.Dir(failed.Report)
-		if again, err := saved.Read(dir); err == nil {
-			again.Before = f.Before
-			_ = again.Write(dir) // A replay tells the user if counts are missing.
-		}
+	dir := filepath.Dir(failed.Report)
+	if again, err := saved.Read(dir); err == nil {
+		again.Before = s.regression.Failure.Before
+		_ = again.Write(dir) // A replay tells the user if counts are missing.
 	}
 }
 
