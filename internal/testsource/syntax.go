@@ -51,6 +51,23 @@ func (t Test) writeSyntax(w io.Writer, root ast.Node) (uses []string) {
 	return uses
 }
 
+// resolveAliases gives package raftiface its own name in a file that imports it under another.
+func resolveAliases(file *ast.File) {
+	isAlias := map[string]bool{}
+	for _, spec := range file.Imports {
+		if spec.Name != nil && strings.HasSuffix(stringOf(spec.Path), "/raftiface") {
+			isAlias[spec.Name.Name] = true
+		}
+	}
+	for node := range ast.Preorder(file) {
+		if selector, ok := node.(*ast.SelectorExpr); ok {
+			if name, ok := selector.X.(*ast.Ident); ok && isAlias[name.Name] {
+				name.Name = "raftiface"
+			}
+		}
+	}
+}
+
 // ownContent returns what distinguishes a node from others with the same type and children.
 func ownContent(node ast.Node) any {
 	switch node := node.(type) {

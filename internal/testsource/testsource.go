@@ -85,6 +85,7 @@ func (x index) read(path string) {
 		return
 	}
 
+	resolveAliases(file)
 	ast.Inspect(file, func(node ast.Node) bool {
 		names := declaredNames(node)
 		for _, name := range names {

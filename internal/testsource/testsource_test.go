@@ -59,6 +59,10 @@ func TestOnlyRelevantEditsChangeAHash(t *testing.T) {
 	}
 	before := hashes(source)
 
+	aliased := strings.ReplaceAll(source, "raftiface.", "ri.")
+	aliased = strings.Replace(aliased, "\n\n", "\nimport ri \"github.com/raftcheck/raftcheck/raftiface\"\n", 1)
+	require.Equal(t, before, hashes(aliased))
+
 	for _, c := range []struct{ old, new, changed string }{
 		{"10", "10000", "threshold"},
 		{"linearizable", "local", "client"},

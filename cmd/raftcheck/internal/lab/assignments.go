@@ -345,7 +345,9 @@ func needsOneValue(ancestors []ast.Node) bool {
 		return len(parent.Lhs) == len(parent.Rhs)
 	case *ast.CallExpr:
 		return len(parent.Args) > 1
-	case *ast.ExprStmt, *ast.ParenExpr:
+	case *ast.ParenExpr:
+		return needsOneValue(ancestors[:len(ancestors)-1])
+	case *ast.ExprStmt:
 		return false
 	}
 	return true
