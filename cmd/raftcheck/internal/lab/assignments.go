@@ -184,6 +184,8 @@ func ownersIn(f *ast.FuncDecl, holders []string) map[string]string {
 			for _, name := range n.Names {
 				declare(name, pointee(n.Type))
 			}
+		case *ast.TypeSpec:
+			declare(n.Name, "")
 		case *ast.RangeStmt:
 			declare(n.Key, "")
 			declare(n.Value, "")
@@ -239,7 +241,7 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 	switch statement := statement.(type) {
 	case *ast.AssignStmt:
 		// Another target may be a part of the expression that the call evaluates.
-		if !slices.ContainsFunc(statement.Lhs, isName) {
+		if !slices.ContainsFunc(statement.Lhs, isName) && !areNested(statement.Lhs) {
 			targets = statement.Lhs
 		}
 	case *ast.IncDecStmt:
@@ -283,6 +285,19 @@ func (s source) reportsOf(statement ast.Stmt, owners map[string]string) (all []r
 		add(p, v, index, value)
 	}
 	return all
+}
+
+// areNested reports whether one target is a field or an element of another one.
+func areNested(targets []ast.Expr) bool {
+	for _, outer := range targets {
+		for _, inner := range targets {
+			rest, ok := strings.CutPrefix(types.ExprString(inner), types.ExprString(outer))
+			if ok && strings.IndexAny(rest, ".[") == 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // These match the functions that write through their first argument.

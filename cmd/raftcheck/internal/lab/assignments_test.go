@@ -39,6 +39,12 @@ func reported(t *testing.T, code string) (calls []string) {
 	return calls
 }
 
+func TestFileWithByteOrderMark(t *testing.T) {
+	s := parsed(t, "")
+	s.data = append([]byte("\ufeff"), s.data...)
+	require.NotContains(t, s.text(nil, false), "\ufeff")
+}
+
 func TestWhichStatementsReport(t *testing.T) {
 	for body, want := range map[string][]string{
 		"rf.currentTerm++":                        {"currentTerm: rf, nil, rf.currentTerm"},
@@ -70,6 +76,8 @@ func TestWhichStatementsReport(t *testing.T) {
 		"select { case rf.heartbeatCh <- true: }":         nil,
 		"rf.nextIndex[next()] = 1":                        nil, // the index has an effect
 		"rf.nextIndex[i], i = 1, i+1":                     nil,
+		"rf.hard.term, rf.hard = 0, nil":                  nil,
+		"rf.state = 1; { type rf int }":                   nil,
 		"reply.Term = 1":                                  nil,
 		"rf.snapshot.term = 1":                            nil,
 		"for _, rf := range others { rf.state = 1 }":      nil,

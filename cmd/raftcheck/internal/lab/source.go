@@ -191,6 +191,8 @@ func (s source) text(imports map[*ast.ImportSpec]string, old bool) string {
 	for _, e := range slices.Backward(edits) {
 		text = text[:e.from] + e.text + text[e.to:]
 	}
+	text = strings.TrimPrefix(text, "\ufeff") // A byte order mark is only valid at the start of a file.
+
 	version := "go1.26"
 	if old {
 		version = "go1.21"
