@@ -293,13 +293,20 @@ func (m *instanceVars) blameVote(second sentMessage, voted time.Duration) blame 
 	switch {
 	case !isKnown || after != before:
 		return blame{}
-	case a.at == second.event.At && second.grantsVote():
+	case a.at == second.event.At && second.grantsVote() && a.isBelow(m.of(VotedFor).lastChange(a.at, nil)):
 		return blameFor(a, "replaced its vote in the call that granted the second one. RequestVote must refuse if the "+
 			"replica has voted for another candidate, and may forget that vote only for a later term").asSoleCause()
 	case before < b.term: // the cause is that it did not adopt the term
 		return blame{}
 	}
 	return blameFor(a, "changed the vote, although the term stayed the same")
+}
+
+// isBelow reports whether an assignment was made by the function of another one, or by a function that it called. An
+// equal time is not enough, because an event loop may handle several messages in one instant.
+func (a *assignment) isBelow(other *assignment) bool {
+	functions := other.site.Functions()
+	return len(functions) == 0 || slices.Contains(a.site.Functions(), functions[0])
 }
 
 // makesLeader matches a statement that makes a replica leader.
