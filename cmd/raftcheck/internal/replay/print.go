@@ -80,7 +80,9 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 			"Otherwise the change may only hide the bug, so undo it and replay again.",
 			counts, strings.Join(describeParts(o.ChangedTest), "\n  "))
 	case o.IsFixed():
-		return cli.Passed, fmt.Sprintf("FIXED: %s.\nTo keep it as a regression test, copy %s into %s.",
+		return cli.Passed, fmt.Sprintf("FIXED: %s.\n"+
+			"Only this scenario ran, so run the whole test for other cases of the bug.\n"+
+			"To keep this failure as a regression test, copy %s into %s.",
 			counts, r.request.Dir, filepath.Join(r.base, saved.RegressionsDir))
 	}
 	return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the replay passes; %s.\n%s", counts, r.advise(o))
