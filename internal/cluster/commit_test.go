@@ -108,7 +108,7 @@ func TestMonitorOutlivesACallIntoACrashedReplica(t *testing.T) {
 	var shown, actual int
 	Run(t, configFor(impl), 0, func(c *Cluster) {
 		defer ended.Store(true)
-		c.Until(time.Second, isAsked.Load)
+		c.Check(c.Until(time.Second, isAsked.Load), "the monitor has not asked")
 		c.Crash(0)
 		c.Sleep(time.Second)
 		shown = c.LastShown(1).Term

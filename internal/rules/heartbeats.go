@@ -44,6 +44,15 @@ func (o *Observer) CheckHeartbeats(replica int, heartbeat time.Duration, isDelay
 	l.excused = l.excused || isDelayed || o.checker.MayVoteAlone()
 }
 
+// ExcuseLeaders exempts the present leaders from [Observer.CheckHeartbeats], after a gap in its calls.
+func (o *Observer) ExcuseLeaders() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for replica, m := range o.checker.models {
+		m.replicas[replica].leadership.excused = true
+	}
+}
+
 // checkFirstHeartbeat records that a leader has sent its first message, or fails the run if a long leadership has ended
 // without one. o.mu must be held.
 func (o *Observer) checkFirstHeartbeat(replica int, heartbeat, now time.Duration) {

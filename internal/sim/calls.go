@@ -74,7 +74,7 @@ func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
 			breakpoint.Crashed()
 			note := ""
 			if in.IsDown() && name != "Kill" {
-				note = ". It had been killed, but a call may overlap Kill or follow it, and must then return normally"
+				note = ". It had been killed, but a call may overlap Kill or follow it, and must not panic"
 			}
 			s.ReportPanic(v, debug.Stack(), "replica %d panicked in %s: %v%s", node, name, v, note)
 		case !returned && !in.IsDown(): // A peer may end the goroutines of a killed replica.

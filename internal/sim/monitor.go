@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,9 +13,9 @@ import (
 const manyMessages = 30_000
 
 // PollStates is a [Hooks.Monitor] for nodes that can be asked for their state. It calls ask for each running node
-// again and again, and checks that leaders send heartbeats.
+// again and again, and checks that leaders send heartbeats. It returns early if it has been replaced.
 func (s *Sim) PollStates(ask func(node int)) {
-	throttle := sync.OnceFunc(func() { s.Throttle(s.net.SetMinDelay) }) // the faults of the scenario stay
+	throttle := func() { s.Throttle(s.net.SetMinDelay) } // the faults of the scenario stay
 	for !s.HasEnded() && !s.IsStopping() {
 		pause := PollInterval
 		if s.triggers.enabled.Load() { // Such runs are long, and this loop would take a third of their time.
@@ -26,7 +25,7 @@ func (s *Sim) PollStates(ask func(node int)) {
 		s.lifecycle.clock.Store(int64(s.Now()))
 		s.limitMessages()
 		if sent, _ := s.Traffic(); sent > manyMessages {
-			throttle()
+			s.lifecycle.throttle.Do(throttle)
 		}
 		wereLong := s.stalls.areLong() // GetState may return only after the stalls
 		for i, n := range s.nodes {
@@ -47,10 +46,12 @@ func (s *Sim) PollStates(ask func(node int)) {
 }
 
 // replaceStuckMonitor starts a new [Sim.PollStates] if the present one still waits for a crashed instance. A replica
-// with an event loop may never answer a call that was pending at its crash. It returns the next call's argument.
-func (s *Sim) replaceStuckMonitor(crashed *Instance) *Instance {
-	isStuck := crashed != nil && s.lifecycle.polled.CompareAndSwap(crashed, nil)
+// with an event loop may never answer a call that was pending at its crash. The monitor gets
+// one interval of grace: suspect is the result of the previous check, which is the crashed instance or nil.
+func (s *Sim) replaceStuckMonitor(suspect *Instance) *Instance {
+	isStuck := suspect != nil && s.lifecycle.polled.CompareAndSwap(suspect, nil)
 	if isStuck {
+		s.observer.ExcuseLeaders()
 		s.lifecycle.background.Go(s.system.Monitor)
 		return nil
 	}

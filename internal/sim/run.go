@@ -27,6 +27,8 @@ type lifecycle struct {
 
 	// polled is the instance whose state the current [Sim.PollStates] is waiting for, or nil.
 	polled atomic.Pointer[Instance]
+	// throttle keeps a replacement of [Sim.PollStates] from starting a second [Sim.Throttle].
+	throttle sync.Once
 }
 
 // Run starts the nodes, runs a scenario in virtual time, and returns the checked result. The first failure ends the
