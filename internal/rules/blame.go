@@ -303,7 +303,8 @@ func (m *instanceVars) blameVote(second sentMessage, voted time.Duration) blame 
 }
 
 // isBelow reports whether an assignment was made by the function of another one, or by a function that it called. An
-// equal time is not enough, because an event loop may handle several messages in one instant.
+// equal time is not enough, because an event loop may handle several messages in one instant. It cannot tell
+// those apart if one function makes both assignments.
 func (a *assignment) isBelow(other *assignment) bool {
 	functions := other.site.Functions()
 	return len(functions) == 0 || slices.Contains(a.site.Functions(), functions[0])
@@ -342,6 +343,9 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 		b := blameFor(newTerm, "changed the term, but the replica is leader after that, without an election")
 		return b.asSoleCause()
 	}
+	if b := c.blameIncrementAfterVictory(replica, term, at); b.fact != "" {
+		return b
+	}
 	if campaign := cluster.replicas[replica].lastElection.term; lacksVotes && 0 < campaign && campaign < term {
 		return pointTo(becameLeader, "made it leader in term %d, but its last election was that of term %d. Under the "+
 			"lock with which it becomes leader, a replica must check that it is still a candidate in the term "+
@@ -370,7 +374,8 @@ func (c *Checker) blameIncrementAfterVictory(replica, term int, at time.Duration
 		return blame{}
 	}
 	return pointTo(a, "raised the term to %d, but the election that the replica won was that of term %d. "+
-		"A winner keeps its term, and only a new election increments it (§5.2)", term, won).asSoleCause()
+		"A winner keeps its term, and once it starts a new election, the old victory no longer counts (§5.2)",
+		term, won).asSoleCause()
 }
 
 // makesFollower matches a statement that makes a replica a follower.

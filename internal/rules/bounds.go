@@ -114,7 +114,7 @@ func (c *Checker) hasWon(replica int, now time.Duration) bool {
 		return false
 	}
 	hasGivenUp := role.hasBefore && role.value == roles.changes[0].value // No replica starts as leader.
-	return !hasGivenUp
+	return !hasGivenUp && !makesFollower.MatchString(role.statement)
 }
 
 // applying matches the functions that probably send entries to the service.

@@ -58,6 +58,7 @@ type deliveryLog struct {
 	replica   int
 	arrivals  []trace.Event // the InstallSnapshot requests that have reached the replica
 	delivered []trace.Event // commands, configurations and snapshots
+	own       []int         // the indexes that the service has passed to Snapshot
 }
 
 // deliveriesUntil returns the events of the replica of a fact, up to the time of that fact.
@@ -75,6 +76,8 @@ func (r *Result) deliveriesUntil(f Fact) deliveryLog {
 			continue
 		case e.Kind == trace.Halted:
 			s = deliveryLog{replica: f.Replica}
+		case e.Kind == trace.Compacted:
+			s.own = append(s.own, e.Index)
 		case e.Kind == trace.Applied, e.Kind == trace.Configured, e.Kind == trace.Installed:
 			s.delivered = append(s.delivered, e)
 		}
@@ -93,6 +96,11 @@ func (s deliveryLog) describeOldSnapshot(index int) (cause string, arrivedOld bo
 	}
 	sent := index
 	if !slices.ContainsFunc(s.arrivals, func(e trace.Event) bool { return e.Message.Raft.Last.Index == index }) {
+		if slices.Contains(s.own, index) {
+			return fmt.Sprintf("the service of replica %d took a snapshot at index %d itself, and no message names "+
+				"that index. A replica must not send a snapshot to a service that is already past it",
+				s.replica, index), true
+		}
 		sent-- // the messages of some Rafts count entries from 0
 	}
 

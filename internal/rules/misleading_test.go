@@ -96,6 +96,19 @@ func TestLeaderOfTheTermAfterItsVictory(t *testing.T) {
 	require.Empty(t, explain("rf.term = args.Term", "rf.role = role"))
 }
 
+func TestOwnSnapshotIsNotTakenForAReceivedOne(t *testing.T) {
+	deliveries := deliveryLog{
+		arrivals:  []trace.Event{{At: time.Second, Message: installSnapshot(1, entry(124, 1))}},
+		delivered: []trace.Event{{At: 2 * time.Second, Kind: trace.Applied, Index: 126}},
+	}
+	cause, _ := deliveries.describeOldSnapshot(125)
+	require.Contains(t, cause, "the snapshot arrived", "its messages may count from 0")
+
+	deliveries.own = []int{125}
+	cause, _ = deliveries.describeOldSnapshot(125)
+	require.Contains(t, cause, "took a snapshot at index 125 itself")
+}
+
 func TestEmptySnapshot(t *testing.T) {
 	causes := func(areEmpty ...bool) []string {
 		s := elected()
