@@ -160,6 +160,17 @@ func stageVoteInKnownTerm(c *cluster.Cluster, t *voteTracker) {
 	endRound(c)
 }
 
+// stageNominatedWinnerRestarts is [stageWinnerRestarts] for a Raft with pre-votes.
+func stageNominatedWinnerRestarts(c *cluster.Cluster, t *voteTracker) {
+	voter, winner, rival := holdWithoutLeader(c, t)
+	nominate(c, t, []int{winner, rival}, voter)
+	collectVote(c, winner, voter)
+
+	c.Reboot(winner)
+	collectVote(c, rival, winner)
+	endRound(c)
+}
+
 // stageRequestOfEarlierTerm delivers a vote request to a replica that has the same log and no leader, but a later term.
 func stageRequestOfEarlierTerm(c *cluster.Cluster, t *voteTracker) {
 	voter, early, ahead := holdWithoutLeader(c, t)

@@ -45,6 +45,22 @@ func stageRivalCandidates(c *cluster.Cluster) {
 	endRound(c)
 }
 
+// stageWinnerRestarts restarts the winner of an election before a rival's request of the same term arrives. The winner
+// must remember that it has voted for itself.
+func stageWinnerRestarts(c *cluster.Cluster) {
+	voter := c.CheckOneLeader()
+	winner, rival := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
+	c.HoldAll()
+	awaitTerm(c, c.Term(voter)+1, winner)
+	collectVote(c, winner, voter)
+
+	term := c.Term(winner)
+	awaitTerm(c, term, rival)
+	c.Reboot(winner)
+	deliver(c, requestsOfTerm(term), rival, winner)
+	endRound(c)
+}
+
 // stageVoteAfterRefusal lets a voter learn a term from a candidate that it refuses. Its vote for a second candidate is
 // then the only change to persist. The voter is the old leader, because that has no election timer.
 func stageVoteAfterRefusal(c *cluster.Cluster) {

@@ -65,8 +65,10 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 			}
 		}
 		stage(c, func() { stageVoteInKnownTerm(c, votes) })
+		stage(c, func() { stageNominatedWinnerRestarts(c, votes) })
 	} else {
 		stage(c, func() { stageVoteAfterRefusal(c) })
+		stage(c, func() { stageWinnerRestarts(c) })
 	}
 	c.Require(votes.hasReached(rivalAfterRestart, seemsReached),
 		"no restarted voter received another candidate's request for the term of its vote")
