@@ -174,7 +174,7 @@ const minConfirmTime = 2 * time.Second
 func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, limit time.Duration) error {
 	passes, canConfirm := f.Before.PassesToConfirm()
 	defaultLimit := DefaultConfirmTime
-	if passes == saved.MinVariations { // There is no cheaper way to a verdict, however slow the runs are.
+	if passes == saved.MinVariations { // Every confirmation needs this many runs, even if they are slow.
 		defaultLimit = max(defaultLimit, o.TimeFor(passes))
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, defaultLimit))

@@ -62,7 +62,7 @@ func (c Counts) PassesToConfirm() (passes int, ok bool) {
 	return 0, false
 }
 
-// MayBeHiddenIn reports whether so many more runs are unchecked now that they may be the ones that used to fail.
+// MayBeHiddenIn reports whether the share of unchecked runs has grown enough to account for the missing failures.
 func (c Counts) MayBeHiddenIn(now Counts) bool {
 	const (
 		minDeviations = 2       // of a two-proportion z-test

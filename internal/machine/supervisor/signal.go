@@ -167,7 +167,7 @@ func (t *thread) handleCrashSignal(signal unix.Signal) {
 
 // isInCrashHandler reports whether a thread that raises a signal is still handling its previous crash signal. A handler
 // may leave with longjmp, so the only evidence is that the return addresses of the interrupted calls are still there.
-// They also are if the handler has repaired a fault, and the interrupted function aborts later.
+// The result is a false positive if a handler has returned and the interrupted function aborts later.
 func (t *thread) isInCrashHandler(raised unix.Signal) bool {
 	site := t.crashSite
 	if hasCallers := bytes.Count(site.trace, []byte("\n")) > 1; !hasCallers {

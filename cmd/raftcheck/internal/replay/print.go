@@ -136,7 +136,7 @@ func flagForRuns(o *saved.Outcome, runs int) string {
 	return fmt.Sprintf("-for %dm", o.TimeFor(runs)/time.Minute+1)
 }
 
-// suggestShrunk returns a further line if the failure has a smaller schedule, and otherwise "".
+// suggestShrunk returns a line that points to the shrunk failure, or "" if it was not shrunk.
 func (r *replay) suggestShrunk() string {
 	dir := filepath.Join(r.request.Dir, runfile.ShrunkDir)
 	if _, err := saved.Read(dir); err != nil {
