@@ -117,10 +117,28 @@ type voterStop struct {
 // voterStops covers two saves, because a voter may save the term and the vote separately.
 var voterStops = []voterStop{{}, {isClean: true}, {beforeSave: 1}, {afterSave: 1}, {beforeSave: 2}, {afterSave: 2}}
 
+// A requestDelay says how long after a voter's restart the request of a rival arrives.
+type requestDelay int
+
+const (
+	atOnce       requestDelay = iota
+	afterTimeout              // A Raft with leases refuses all votes until its election timeout.
+	muchLater                 // No such period of refusal is a substitute for persisting the vote.
+)
+
+// wait lets the delay pass. The voter stays in its term, because its pre-vote requests are held.
+func (d requestDelay) wait(c *cluster.Cluster, t *voteTracker, voter int) {
+	switch d {
+	case afterTimeout:
+		awaitTimeouts(c, t, voter)
+	case muchLater:
+		c.Sleep(c.ElectionTimeout())
+	}
+}
+
 // stageRivalAfterRestart restarts a voter between the requests of two candidates. The rival gets its pre-vote before
-// the vote, but receives it only after the restart, so that it sends its request to the new instance. If waits is set,
-// the request arrives only after the voter's election timeout, before which a Raft with leases refuses all votes.
-func stageRivalAfterRestart(c *cluster.Cluster, t *voteTracker, stop voterStop, waits bool) {
+// the vote, but receives it only after the restart, so that it sends its request to the new instance.
+func stageRivalAfterRestart(c *cluster.Cluster, t *voteTracker, stop voterStop, delay requestDelay) {
 	voter, first, rival := holdWithoutLeader(c, t)
 	requestPreVotes(c, t, []int{first, rival}, voter)
 	deliver(c, preVotes, voter, first)
@@ -139,9 +157,7 @@ func stageRivalAfterRestart(c *cluster.Cluster, t *voteTracker, stop voterStop, 
 
 	deliver(c, preVotes, voter, rival)
 	deliver(c, voteReplies, voter, first)
-	if waits {
-		awaitTimeouts(c, t, voter)
-	}
+	delay.wait(c, t, voter)
 	collectVote(c, rival, voter)
 	c.Reboot(rival) // A candidate must remember its term, too.
 	endRound(c)
@@ -149,24 +165,26 @@ func stageRivalAfterRestart(c *cluster.Cluster, t *voteTracker, stop voterStop, 
 
 // stageVoteInKnownTerm lets a voter learn a candidate's term from a refused pre-vote, so that its vote is the only
 // change to persist. Then the voter restarts, and receives a rival's request.
-func stageVoteInKnownTerm(c *cluster.Cluster, t *voteTracker) {
+func stageVoteInKnownTerm(c *cluster.Cluster, t *voteTracker, delay requestDelay) {
 	voter, first, rival := holdWithoutLeader(c, t)
 	nominate(c, t, []int{first, rival}, voter)
 	nominate(c, t, []int{voter}, first)
 
 	deliver(c, voteRequests, first, voter)
 	c.Reboot(voter)
+	delay.wait(c, t, voter)
 	collectVote(c, rival, voter)
 	endRound(c)
 }
 
 // stageNominatedWinnerRestarts is [stageWinnerRestarts] for a Raft with pre-votes.
-func stageNominatedWinnerRestarts(c *cluster.Cluster, t *voteTracker) {
+func stageNominatedWinnerRestarts(c *cluster.Cluster, t *voteTracker, delay requestDelay) {
 	voter, winner, rival := holdWithoutLeader(c, t)
 	nominate(c, t, []int{winner, rival}, voter)
 	collectVote(c, winner, voter)
 
 	c.Reboot(winner)
+	delay.wait(c, t, winner)
 	collectVote(c, rival, winner)
 	endRound(c)
 }

@@ -23,8 +23,7 @@ func TestOneRoundReachesItsTarget(t *testing.T) {
 		stage    func(*cluster.Cluster, *voteTracker)
 	}{
 		{"rival after restart", 3, rivalAfterRestart, func(c *cluster.Cluster, votes *voteTracker) {
-			const waits = false
-			stageRivalAfterRestart(c, votes, voterStop{}, waits)
+			stageRivalAfterRestart(c, votes, voterStop{}, atOnce)
 		}},
 		{"request after election", 3, requestAfterElection, func(c *cluster.Cluster, votes *voteTracker) {
 			const round = 1

@@ -61,6 +61,23 @@ func stageWinnerRestarts(c *cluster.Cluster) {
 	endRound(c)
 }
 
+// stageRivalLongAfterRestart restarts a voter, and delivers a rival's request only after the winner's heartbeats have
+// kept the voter in that term for a long time. Refusing votes for a while is no substitute for persisting them.
+func stageRivalLongAfterRestart(c *cluster.Cluster) {
+	voter := c.CheckOneLeader()
+	term := c.Term(voter) + 1
+	c.HoldAll()
+	winner, rival := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
+	awaitTerm(c, term, winner)
+	collectVote(c, winner, voter)
+
+	c.HoldOnly(rival)
+	c.Reboot(voter)
+	c.Sleep(c.ElectionTimeout())
+	deliver(c, requestsOfTerm(term), rival, voter)
+	endRound(c)
+}
+
 // stageVoteAfterRefusal lets a voter learn a term from a candidate that it refuses. Its vote for a second candidate is
 // then the only change to persist. The voter is the old leader, because that has no election timer.
 func stageVoteAfterRefusal(c *cluster.Cluster) {

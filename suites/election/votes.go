@@ -59,16 +59,19 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 
 	if votes.usesPreVote() {
 		for _, stop := range voterStops {
-			for _, waits := range []bool{false, true} {
+			for _, delay := range []requestDelay{atOnce, afterTimeout} {
 				c.Commit(c.Size())
-				stageRivalAfterRestart(c, votes, stop, waits)
+				stageRivalAfterRestart(c, votes, stop, delay)
 			}
 		}
-		stage(c, func() { stageVoteInKnownTerm(c, votes) })
-		stage(c, func() { stageNominatedWinnerRestarts(c, votes) })
+		for _, delay := range []requestDelay{atOnce, muchLater} {
+			stage(c, func() { stageVoteInKnownTerm(c, votes, delay) })
+			stage(c, func() { stageNominatedWinnerRestarts(c, votes, delay) })
+		}
 	} else {
 		stage(c, func() { stageVoteAfterRefusal(c) })
 		stage(c, func() { stageWinnerRestarts(c) })
+		stage(c, func() { stageRivalLongAfterRestart(c) })
 	}
 	c.Require(votes.hasReached(rivalAfterRestart, seemsReached),
 		"no restarted voter received another candidate's request for the term of its vote")
