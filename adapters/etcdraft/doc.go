@@ -30,7 +30,7 @@
 // The suites check only what holds for every Raft. The library guarantees more: it keeps its
 // configured limits and timers, and probes a follower with one message at a time. A wrapper
 // around RawNode (internal/monitor) compares each Ready with the documented API, and fails the
-// run with a panic that names the broken guarantee. An adapter for another library works without
+// run with a violation of "Library Guarantee". An adapter for another library works without
 // such a monitor.
 //
 // The monitor also knows optimizations of version 3.7.0, such as its rejection hints. A missing

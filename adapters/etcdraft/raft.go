@@ -226,7 +226,12 @@ func (r *Raft) do(f func()) {
 		return
 	}
 	defer func() {
-		if v := recover(); v != nil {
+		switch v := recover().(type) {
+		case nil:
+		case *raftiface.GuaranteeError:
+			r.broken = v
+			panic(v)
+		default:
 			r.broken = fmt.Errorf("etcd-raft: %v\n%s", v, debug.Stack())
 			panic(v)
 		}
@@ -235,7 +240,7 @@ func (r *Raft) do(f func()) {
 	r.handleReady()
 }
 
-// panicIfBroken panics if the library has panicked. The caller holds r.mu.
+// panicIfBroken panics if the library or the monitor has panicked. The caller holds r.mu.
 func (r *Raft) panicIfBroken() {
 	if r.broken != nil {
 		panic(r.broken)

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // report records a mistake of the library that the suites cannot see. A panic on this goroutine would end the process,
 // so the next GetState panics instead.
 func (r *Raft) report(format string, args ...any) {
-	err := fmt.Errorf(format, args...)
-	r.broken.CompareAndSwap(nil, &err)
+	r.broken.CompareAndSwap(nil, &raftiface.GuaranteeError{What: fmt.Sprintf(format, args...)})
 }
 
 // checkSnapshot compares the index and term under which the library stores a snapshot with the snapshot's last entry.

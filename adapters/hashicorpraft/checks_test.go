@@ -5,6 +5,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
+
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 type endedFuture struct {
@@ -30,4 +32,11 @@ func TestCheckCommand(t *testing.T) {
 	assert.False(t, isCorrect(endedFuture{nil, 5, receipt{5, "other"}}), "another command was applied")
 	assert.False(t, isCorrect(endedFuture{nil, 5, receipt{6, "mine"}}), "it has another index")
 	assert.False(t, isCorrect(endedFuture{raft.ErrNotLeader, 5, nil}), "a client would send it twice")
+}
+
+func TestMistakeIsABrokenGuarantee(t *testing.T) {
+	var r Raft
+	r.report("the library loses index %d", 5)
+	defer func() { assert.Equal(t, &raftiface.GuaranteeError{What: "the library loses index 5"}, recover()) }()
+	r.GetState()
 }

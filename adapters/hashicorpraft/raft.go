@@ -24,7 +24,7 @@ type Raft struct {
 	transfer  atomic.Bool   // whether a transfer is pending
 	snapshots chan struct{} // wakes takeSnapshots
 	kill      sync.Once
-	broken    atomic.Pointer[error] // the first mistake that was reported
+	broken    atomic.Pointer[raftiface.GuaranteeError] // the first mistake that was reported
 }
 
 var (
@@ -119,7 +119,7 @@ func (r *Raft) Receivers() []any { return []any{r.node} }
 // repeats the calls until the term is the same before and after.
 func (r *Raft) GetState() (term int, isLeader bool) {
 	if err := r.broken.Load(); err != nil {
-		panic(*err)
+		panic(err)
 	}
 
 	for before := r.currentTerm(); ; {

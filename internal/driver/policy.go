@@ -61,7 +61,7 @@ const (
 // fatalProperties are the properties whose violation in the first runs ends a test.
 var fatalProperties = []rules.Property{
 	rules.ContractStuck, rules.NoPanic, rules.NoExit, rules.ContractMake, rules.ContractApplyMsg, rules.ContractRPC,
-	rules.ResourceLimit, rules.ClientError,
+	rules.ResourceLimit, rules.ClientError, rules.LibraryGuarantee,
 }
 
 // A policy decides from the runs so far which further runs are worth their time. It is safe for concurrent use.

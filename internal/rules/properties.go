@@ -119,6 +119,8 @@ const (
 	// ContractProgram means that the test describes the program wrongly, so the program is not to blame.
 	ContractProgram Property = "Program"
 	SharedState     Property = "Shared State"
+	// LibraryGuarantee is a check that only a library's adapter can make. See [raftiface.GuaranteeError].
+	LibraryGuarantee Property = "Library Guarantee"
 	// ServerError means that a server of a program exited by itself.
 	ServerError Property = "Server Error"
 	NoPanic     Property = "Panic"
@@ -231,6 +233,7 @@ var properties = map[Property]struct {
 	NoExit:          {Contract, "the implementation ended its process"},
 	NoRace: {Contract,
 		"two goroutines or threads accessed the same memory without synchronization, and one of them wrote"},
+	LibraryGuarantee:  {Contract, "the adapter saw the library break one of its own guarantees"},
 	NoSanitizerReport: {Contract, "a sanitizer that is compiled into the program has found an error"},
 	ResourceLimit:     {NoVerdict, "the run needed more time or memory than raftcheck allows; the code may be correct"},
 	Unsimulated:       {NoVerdict, "the result depends on something that raftcheck does not simulate"},

@@ -144,9 +144,9 @@ func (cl *port) call(what any, f func() error) (err error, answered bool) {
 			switch v := recover(); {
 			case v != nil:
 				breakpoint.Crashed()
-				c.ReportPanic(v, debug.Stack(), "client %d panicked during %v: %v", cl.ID, what, v)
+				c.ReportPanic(cl.node(), v, debug.Stack(), "client %d panicked during %v: %v", cl.ID, what, v)
 			case !returned && !c.HasEnded():
-				c.ReportPanic(nil, debug.Stack(), "client %d %s during %v", cl.ID, labrpc.Goexit, what)
+				c.ReportPanic(cl.node(), nil, debug.Stack(), "client %d %s during %v", cl.ID, labrpc.Goexit, what)
 			}
 		}()
 		err := f()

@@ -76,9 +76,9 @@ func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
 			if in.IsDown() && name != "Kill" {
 				note = ". It had been killed, but a call may overlap Kill or follow it, and must not panic"
 			}
-			s.ReportPanic(v, debug.Stack(), "replica %d panicked in %s: %v%s", node, name, v, note)
+			s.ReportPanic(node, v, debug.Stack(), "replica %d panicked in %s: %v%s", node, name, v, note)
 		case !returned && !in.IsDown(): // A peer may end the goroutines of a killed replica.
-			s.ReportPanic(nil, debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
+			s.ReportPanic(node, nil, debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
 		}
 	}()
 	f()

@@ -221,8 +221,8 @@ func ConfirmWithPadding(first, padded *rules.Result, isExcused bool) *rules.Resu
 	f := padded.Failure
 	hasRecovered := f == nil || f.Property.Class() == rules.Performance && !f.EndedRun
 	hasTransferred := padded.Guarantees[string(largeSnapshots)] > 0
-	isViolation := f != nil &&
-		(f.Property.Class() == rules.Safety || f.Property == rules.NoPanic || f.Property == rules.ContractLeak)
+	isViolation := f != nil && (f.Property.Class() == rules.Safety ||
+		f.Property == rules.NoPanic || f.Property == rules.ContractLeak || f.Property == rules.LibraryGuarantee)
 
 	if !first.Failure.IsLivelock { // A warning stands unless the second run refutes it or finds something worse.
 		isRefuted := hasRecovered && hasTransferred && (f == nil || isExcused)

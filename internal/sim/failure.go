@@ -17,6 +17,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Every failure goes through submit to the observer, which keeps the first one. Then StopIfFailed ends each
@@ -25,7 +26,7 @@ import (
 // failures holds what the explainers need to know about the failures of a run.
 type failures struct {
 	state      atomic.Pointer[failureState]  // of the first failure, if the Sim reported it
-	firstCrash atomic.Pointer[rules.Failure] // a panic or an exit, also after another failure
+	firstCrash atomic.Pointer[rules.Failure] // a panic, an exit or a broken guarantee, also after another failure
 	lastLine   atomic.Pointer[trace.Event]   // that a node printed
 }
 
@@ -43,7 +44,7 @@ func (s *Sim) submit(f rules.Failure, obstacles rules.Explanation) {
 	if f.Property == rules.ContractStuck || f.Property.Class() == rules.Liveness {
 		locks = bubble.Locks(longWait)
 	}
-	if f.Property == rules.NoPanic || f.Property == rules.NoExit {
+	if f.Property == rules.NoPanic || f.Property == rules.NoExit || f.Property == rules.LibraryGuarantee {
 		s.failures.firstCrash.CompareAndSwap(nil, &f)
 	}
 
@@ -57,8 +58,15 @@ func (s *Sim) submit(f rules.Failure, obstacles rules.Explanation) {
 // longWait is how long a goroutine must wait for a lock to be listed in a failure.
 const longWait = time.Second
 
-// ReportPanic reports a panic of the implementation with its value, which is nil for runtime.Goexit.
-func (s *Sim) ReportPanic(value any, stack []byte, what string, args ...any) {
+// ReportPanic reports a panic of the implementation with its value, which is nil for runtime.Goexit. node is the
+// replica or client that panicked, or -1 if that is not known.
+func (s *Sim) ReportPanic(node int, value any, stack []byte, what string, args ...any) {
+	err, _ := value.(error)
+	if broken, ok := errors.AsType[*raftiface.GuaranteeError](err); ok {
+		s.reportGuarantee(node, broken)
+		return
+	}
+
 	f := s.FailureFrom(rules.NoPanic, value, fmt.Sprintf(what, args...))
 	if f.Bug == "" {
 		f.Detail = string(stack)
@@ -68,11 +76,23 @@ func (s *Sim) ReportPanic(value any, stack []byte, what string, args ...any) {
 	s.Report(f)
 }
 
+// reportGuarantee reports an adapter's finding. It has no stack, because the adapter may raise it in any later call.
+func (s *Sim) reportGuarantee(node int, broken *raftiface.GuaranteeError) {
+	what := broken.Error()
+	if node != noNode && node < s.Size() {
+		what = fmt.Sprintf("on replica %d, %s", node, what)
+	}
+	f := s.FailureFrom(rules.LibraryGuarantee, broken, what)
+	f.Bug = fmt.Sprintf("%s: %s", f.Property, broken.What)
+	s.Report(f)
+}
+
 // reportUncaught reports a panic that would end the process. Only the goroutine ends then.
 func (s *Sim) reportUncaught(value any) {
 	breakpoint.Crashed()
 	stack := debug.Stack()
-	s.ReportPanic(value, stack, "%s panicked: %v\n  in %s", s.describeCaller(), value, bubble.Foreign(string(stack)))
+	s.ReportPanic(hooks.CurrentReplica(), value, stack,
+		"%s panicked: %v\n  in %s", s.describeCaller(), value, bubble.Foreign(string(stack)))
 }
 
 // reportExit reports a call of os.Exit, and ends the goroutine in place of the process.
@@ -139,7 +159,7 @@ func (s *Sim) reportRPC(node int, err error) {
 	var f *labrpc.FloodError
 	switch {
 	case errors.As(err, &p):
-		s.ReportPanic(p.Value, p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
+		s.ReportPanic(node, p.Value, p.Stack, "replica %d panicked in %s: %v", node, p.Method, p.Value)
 	case errors.As(err, &f):
 		s.reportFlood(node, f)
 	default:
@@ -216,7 +236,7 @@ func (s *Sim) Guard(f func()) {
 		}
 
 		if v == nil {
-			s.ReportPanic(nil, debug.Stack(), "code that the scenario called %s", labrpc.Goexit)
+			s.ReportPanic(noNode, nil, debug.Stack(), "code that the scenario called %s", labrpc.Goexit)
 		} else {
 			f := s.Failure(rules.Harness, fmt.Sprintf("the scenario panicked: %v", v))
 			f.Detail = string(debug.Stack())

@@ -135,7 +135,7 @@ func testAdapterChecks(t *testing.T, library target, failures, warnings []textbo
 			mustFail := id < len(failures)
 			want := rules.Efficiency
 			if mustFail {
-				want = rules.NoPanic
+				want = rules.LibraryGuarantee
 			}
 
 			// A bug may cause warnings before its failure, and those must not end the job.

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // A defect is a wrong transition, with a part of the message that it must cause.
@@ -144,8 +146,8 @@ func TestDefectsAreReported(t *testing.T) {
 func testFailure(t *testing.T, d defect) {
 	f := newFixture(t)
 	f.node.warnf = t.Logf
-	f.node.failf = func(format string, args ...any) {
-		if strings.Contains(fmt.Sprintf(format, args...), d.message) {
+	f.node.fail = func(err *raftiface.GuaranteeError) {
+		if strings.Contains(err.What, d.message) {
 			panic(d.message) // Later checks may rely on this one.
 		}
 	}
@@ -157,7 +159,7 @@ func testWarning(t *testing.T, d defect) {
 	var warnings strings.Builder
 	f := newFixture(t)
 	f.node.warnf = func(format string, args ...any) { fmt.Fprintf(&warnings, format+"\n", args...) }
-	f.node.failf = t.Errorf
+	f.node.fail = func(err *raftiface.GuaranteeError) { t.Error(err) }
 	f.check(d.edits...)
 	require.Contains(t, warnings.String(), d.message)
 }

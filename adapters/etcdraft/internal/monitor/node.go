@@ -2,7 +2,7 @@
 // and the contents of a Ready. The suites cannot check these, because other correct Rafts behave differently.
 //
 // The monitor only observes, and has two kinds of checks. What follows from Raft or from the library's documented API
-// (Config, Node, Ready and tracker.Progress) is required: a violation panics, as the library's own invariants do. What
+// (Config, Node, Ready and tracker.Progress) is required: a violation panics with a [raftiface.GuaranteeError]. What
 // version 3.7.0 merely does to save time or traffic is expected: a difference is a performance warning.
 package monitor
 
@@ -12,6 +12,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // offVar is the environment variable that turns the checks off unless it is empty. It is for forks that change the
@@ -25,8 +27,8 @@ type Node struct {
 	config raft.Config // as the user gave it, without the library's defaults
 	isOff  bool
 	warnf  func(format string, args ...any)
-	failf  func(format string, args ...any) // panics, except in tests
-	warned map[string]bool                  // the optimizations that were reported as missing
+	fail   func(*raftiface.GuaranteeError) // panics, except in tests
+	warned map[string]bool                 // the optimizations that were reported as missing
 
 	next      transition // has the input since the last Ready, and the state before that input
 	log       log
@@ -54,7 +56,7 @@ func NewNode(config raft.Config, warnf func(format string, args ...any)) (*Node,
 		config:    config,
 		isOff:     os.Getenv(offVar) != "",
 		warnf:     warnf,
-		failf:     func(format string, args ...any) { panic(fmt.Sprintf(format, args...)) },
+		fail:      func(err *raftiface.GuaranteeError) { panic(err) },
 		warned:    map[string]bool{},
 		log:       log,
 		votes:     map[uint64]bool{},
@@ -181,8 +183,10 @@ func (n *Node) checkTransition(t *transition, ready raft.Ready, hasReady bool) {
 // require panics unless a guarantee holds in the current transition.
 func (n *Node) require(holds bool, guarantee string) {
 	if !holds {
-		n.failf("the library breaks its guarantee that %s\n%v\n"+
-			"If your version changes this guarantee on purpose, set %s=1", guarantee, &n.next, offVar)
+		n.fail(&raftiface.GuaranteeError{
+			What:    "the library breaks its guarantee that " + guarantee,
+			Details: fmt.Sprintf("%v\nIf your version changes this guarantee on purpose, set %s=1", &n.next, offVar),
+		})
 	}
 }
 
