@@ -18,6 +18,7 @@ import (
 type exit struct {
 	err    error  // nil if it exited with status 0
 	output string // the end of its standard output and standard error
+	timed  string // the same with virtual times, if the job has [worker.Job.MarksTimes]
 }
 
 // errSilent is the reason for killing a worker that has stopped sending answers and keep-alives.

@@ -17,12 +17,13 @@ func TestOnlyTheRuntimeRunsOutOfMemory(t *testing.T) {
 		"panic: out of memory":                         false,
 		"out of memory (signal: killed)":               false,
 	} {
-		require.Equal(t, external, exit{errors.New("exit status 2"), output + "\n"}.failure().External, output)
+		e := exit{err: errors.New("exit status 2"), output: output + "\n"}
+		require.Equal(t, external, e.failure().External, output)
 	}
 }
 
 func TestDataRace(t *testing.T) {
-	f := exit{errors.New("exit status 66"), `something the implementation printed
+	f := exit{err: errors.New("exit status 66"), output: `something the implementation printed
 ==================
 WARNING: DATA RACE
 Write at 0x00c000000588 by goroutine 163:

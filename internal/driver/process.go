@@ -44,7 +44,13 @@ func (s *task) runWorker(ctx context.Context, p workerSpec, got func(worker.Answ
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	output := &process.Tail{Size: maxOutputBytes}
-	command, err := s.commandFor(ctx, p, output)
+	timed := &process.Tail{Size: 2 * maxOutputBytes} // with room for the times
+	marked := &worker.MarkedOutput{Plain: output, Timed: timed}
+	var receiver io.Writer = output
+	if p.job.MarksTimes {
+		receiver = marked
+	}
+	command, err := s.commandFor(ctx, p, receiver)
 	if err != nil {
 		return exit{}, err
 	}
@@ -95,7 +101,8 @@ func (s *task) runWorker(ctx context.Context, p workerSpec, got func(worker.Answ
 		}
 	}
 
-	e := exit{err: waitErr, output: output.String()}
+	marked.Flush()
+	e := exit{err: waitErr, output: output.String(), timed: timed.String()}
 	if cause := context.Cause(ctx); cause != nil && e.err != nil {
 		e.err = cause
 	}

@@ -78,7 +78,7 @@ func (s *task) repeatRegression(ctx context.Context, seed uint64) (run, error) {
 	if f := s.regression.Failure; f != nil && (len(f.Tasks) > 1 || f.First < f.Seed) {
 		local := *f
 		local.Tasks = relocateTasks(f.Tasks, s.id)
-		r, _, err := s.runSaved(ctx, &local)
+		r, _, err := s.runSaved(ctx, &local, withoutOutput)
 		if r.Failure == nil {
 			r.Details = nil // A run that passes leaves no files.
 		}

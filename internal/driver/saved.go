@@ -84,7 +84,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 	}
 	s.choices = f.Choices
 	s.workers.Observe = request.Observe
-	r, output, err := s.runSaved(ctx, f)
+	r, output, err := s.runSaved(ctx, f, withOutput)
 	if err != nil {
 		return err
 	}
@@ -108,11 +108,18 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 	return cmp.Or(err, request.Answer(o))
 }
 
-// runSaved runs a saved failure in a new process, and also returns what that process printed.
-func (s *task) runSaved(ctx context.Context, f *saved.Failure) (r run, output string, err error) {
+// These name the last argument of [task.runSaved].
+const (
+	withOutput    = true
+	withoutOutput = false
+)
+
+// runSaved runs a saved failure in a new process. On request it returns what that process printed, with virtual times.
+func (s *task) runSaved(ctx context.Context, f *saved.Failure, needsOutput bool) (r run, output string, err error) {
 	r = run{ids: f.Tasks, first: f.First}
 	job := worker.Job{Scenario: s.Name(), First: f.First, Seeds: f.Seed - f.First + 1, Options: s.options}
 	job.IsReplay = true
+	job.MarksTimes = needsOutput
 	began := time.Now()
 	exit, err := s.runWorker(ctx, workerSpec{ids: f.Tasks, job: job}, func(a worker.Answer) error {
 		if s.isRun(a, f.Seed) {
@@ -129,7 +136,7 @@ func (s *task) runSaved(ctx context.Context, f *saved.Failure) (r run, output st
 		}
 		r.Answer = s.answerForExit(ctx, f.Seed, exit, time.Since(began))
 	}
-	return r, exit.output, nil
+	return r, exit.timed, nil
 }
 
 // keep saves and reports a run with details, without replaying or shrinking it.

@@ -37,6 +37,8 @@ type Job struct {
 	KeepPassed bool `json:",omitempty"`
 	// IsReplay says that the last seed has failed before. Its answer has all details, with the contents of messages.
 	IsReplay bool `json:",omitempty"`
+	// MarksTimes adds virtual times to what a replay prints. Its output must go to a [MarkedOutput].
+	MarksTimes bool `json:",omitempty"`
 	// ExpectedTrace is the trace hash of the original failure. If the replay has the same hash, the worker searches for
 	// the faults and delays that cause the failure, and sends a second answer. "" means no search.
 	ExpectedTrace string `json:",omitempty"`

@@ -132,7 +132,7 @@ func (w Worker) runFirstTime(job Job, seed uint64, quota Quota) Answer {
 // follows. These runs may end the process, so the first answer does not wait for them.
 func (w Worker) replay(job Job, seed uint64, yield func(Answer) bool) {
 	w.searchTime = job.SearchTime
-	e := w.Execute(job.Options, seed, withContents)
+	e := w.executeMarked(job, seed)
 	a := e.Answer()
 	counts := a.Failure != nil && w.ReasonToIgnore(a.Failure, seed) == ""
 	a.Last = !counts || job.ExpectedTrace == "" || job.ExpectedTrace != a.Trace

@@ -161,10 +161,11 @@ func (r *replay) progress() func() string {
 	}
 }
 
-// outputFiles returns the files that have anything that the user's code has printed or logged in a run.
+// outputFiles returns the files that have anything that the user's code has printed or logged in a run. The logs come
+// first, because their lines have exact times.
 func (r *replay) outputFiles(run results.Run) []string {
 	dir := filepath.Dir(run.Report)
-	paths := []string{r.outputPath(), filepath.Join(dir, runfile.LogName), filepath.Join(dir, runfile.ClientLogName)}
+	paths := []string{filepath.Join(dir, runfile.LogName), filepath.Join(dir, runfile.ClientLogName), r.outputPath()}
 	return slices.DeleteFunc(paths, func(path string) bool {
 		info, err := os.Stat(path)
 		return err != nil || info.Size() == 0
