@@ -55,18 +55,28 @@ var handleSignals = sync.OnceFunc(func() {
 	context.AfterFunc(signaled, func() { interrupt(context.Cause(signaled)) })
 })
 
-// exactPrefix begins a command that needs the runtime of raftcheck exact.
-const exactPrefix = "go run " + project.Command + " exact -- "
+// raftcheckCommand returns the user's command that runs raftcheck with some arguments in the module of the test.
+func raftcheckCommand(args ...string) string {
+	if isTool() {
+		return "go tool raftcheck " + process.ShellQuote(args...)
+	}
+	return "go run " + project.Command + " " + process.ShellQuote(args...)
+}
+
+var isTool = sync.OnceValue(func() bool { return project.IsToolIn(packageDir) })
+
+// exactPrefix returns the beginning of a command that needs the runtime of raftcheck exact.
+func exactPrefix() string { return raftcheckCommand("exact", "--") + " " }
 
 // replayCommand returns the user's command for a replay. It works anywhere in the module.
 func replayCommand(r driver.Replay) string {
 	if r.Dir != "" {
-		return "go run " + project.Command + " " + process.ShellQuote(r.Subcommand(ownFlags())...)
+		return raftcheckCommand(r.Subcommand(ownFlags())...)
 	}
 	command := fmt.Sprintf("go test %s%s%s -run '%s' -count=1 -v -raft.seed=%d",
 		raceFlag(), tagsFlag(), testedPackage(), runPattern(r.IDs), r.First)
 	if bubble.IsExact() {
-		command = exactPrefix + command
+		command = exactPrefix() + command
 	}
 	if r.Seeds > 1 {
 		command += fmt.Sprintf(" -raft.seeds=%d -raft.procs=1", r.Seeds)
@@ -116,7 +126,7 @@ func ReplayArgs(f *saved.Failure, dir string) []string {
 // reportCommand returns the user's command that makes the HTML report for a directory of results.
 func reportCommand(dir string) string {
 	page := filepath.Join(dir, results.HTMLName)
-	return process.ShellQuote("go", "run", project.Command, "report", "-page", page, dir)
+	return raftcheckCommand("report", "-page", page, dir)
 }
 
 // runPattern returns the pattern for -test.run that matches only these tests.

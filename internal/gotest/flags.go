@@ -92,7 +92,7 @@ func (f *flagValues) plan() (driver.Plan, error) {
 		plan.Processes = 1
 	}
 	if !bubble.IsExact() {
-		plan.DeterminismAdvice = "to let each seed repeat: " + exactPrefix + "go test " + testedPackage()
+		plan.DeterminismAdvice = "to let each seed repeat: " + exactPrefix() + "go test " + testedPackage()
 	}
 	return plan, f.Validate(FlagPrefix)
 }

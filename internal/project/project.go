@@ -1,4 +1,4 @@
-// Package project names the module of raftcheck.
+// Package project names the module of raftcheck, and finds out how a user's module refers to it.
 package project
 
 import "runtime/debug"

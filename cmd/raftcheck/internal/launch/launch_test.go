@@ -235,3 +235,8 @@ func TestInterruptAfterTheLastSeed(t *testing.T) {
 	lines = append(lines, results.Line{Finished: batch})
 	require.Contains(t, describeInterrupt(results.Of(lines...), 1), "all seeds ran")
 }
+
+func TestGoToolIsSuggestedOnlyWhereItWorks(t *testing.T) {
+	require.True(t, isToolIn(filepath.Join(Source(), "examples", "external")))
+	require.False(t, isToolIn(Source()))
+}

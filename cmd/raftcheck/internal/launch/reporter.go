@@ -103,7 +103,11 @@ func Args(origin saved.Origin, flags, target []string) []string {
 // self returns the words that start this version of raftcheck, and whether they change the working directory.
 func self() (words []string, changesDir bool) {
 	executable, err := os.Executable()
-	isTemporary := strings.Contains(executable, "/go-build") // The go command deletes it.
+	isTemporary := strings.Contains(executable, "/go-build")      // The go command deletes it.
+	isCached := strings.HasSuffix(filepath.Dir(executable), "-d") // GOCACHE need not be named go-build.
+	if (isTemporary || isCached) && isTool() {
+		return []string{"go", "tool", "raftcheck"}, false
+	}
 	if err == nil && !isTemporary {
 		inPath, _ := exec.LookPath("raftcheck")
 		if real, _ := filepath.EvalSymlinks(inPath); real == executable {
@@ -119,4 +123,19 @@ func self() (words []string, changesDir bool) {
 		return []string{"raftcheck"}, false
 	}
 	return []string{"go", "-C", Source(), "run", "./cmd/raftcheck"}, true
+}
+
+// isTool is [isToolIn] for the working directory.
+var isTool = sync.OnceValue(func() bool {
+	dir, err := os.Getwd()
+	return err == nil && isToolIn(dir)
+})
+
+// isToolIn reports whether go tool raftcheck starts this version of raftcheck in a directory.
+func isToolIn(dir string) bool {
+	if !project.IsToolIn(dir) {
+		return false
+	}
+	source, err := exec.Command("go", "-C", dir, "list", "-m", "-f={{.Dir}}", project.Module).Output()
+	return err == nil && strings.TrimSpace(string(source)) == Source()
 }
