@@ -99,6 +99,23 @@ func regressionName(entry fs.DirEntry) string {
 	return RegressionPrefix + notInName.ReplaceAllString(name, "-")
 }
 
+// KeptIn returns the directory of the regression below base that has the same run as f, or "".
+func (f *Failure) KeptIn(base string) string {
+	dir := filepath.Join(base, RegressionsDir)
+	entries, _ := os.ReadDir(dir) // Regressions reports an unreadable directory.
+	for _, entry := range entries {
+		path := filepath.Join(dir, entry.Name())
+		kept, err := Read(path)
+		if err != nil || kept.Suite != f.Suite || kept.Seed != f.Seed || kept.Property != f.Property {
+			continue
+		}
+		if kept.Scenario == f.Scenario && kept.Trace == f.Trace {
+			return path
+		}
+	}
+	return ""
+}
+
 // SelectsAllRegressions reports whether a value of -run is one of the documented ways to run all regressions.
 func SelectsAllRegressions(pattern string) bool {
 	return pattern == "" || pattern+"-" == RegressionPrefix

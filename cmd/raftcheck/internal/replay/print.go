@@ -81,11 +81,18 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 			counts, strings.Join(describeParts(o.ChangedTest), "\n  "))
 	case o.IsFixed():
 		return cli.Passed, fmt.Sprintf("FIXED: %s.\n"+
-			"Only this scenario ran, so run the whole test for other cases of the bug.\n"+
-			"To keep this failure as a regression test, copy %s into %s.",
-			counts, r.request.Dir, filepath.Join(r.base, saved.RegressionsDir))
+			"Only this scenario ran, so run the whole test for other cases of the bug.\n%s", counts, r.suggestKeeping())
 	}
 	return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the replay passes; %s.\n%s", counts, r.advise(o))
+}
+
+// suggestKeeping says how to make the failure a regression test, unless it is one.
+func (r *replay) suggestKeeping() string {
+	if dir := r.failure.KeptIn(r.base); dir != "" {
+		return fmt.Sprintf("This failure is already a regression test, in %s.", dir)
+	}
+	return fmt.Sprintf("To keep this failure as a regression test, copy %s into %s.",
+		r.request.Dir, filepath.Join(r.base, saved.RegressionsDir))
 }
 
 // describeRate continues the verdict on a replay that still fails.

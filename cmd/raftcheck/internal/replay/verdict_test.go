@@ -81,3 +81,25 @@ func TestPartsOfATestAreDescribed(t *testing.T) {
 	require.Equal(t, []string{"the code of TestA", "the field env of the YAML file", "the file a.conf"},
 		describeParts([]string{"TestA", "field:env", "file:a.conf"}))
 }
+
+func TestKeptFailureIsNotSuggestedAgain(t *testing.T) {
+	t.Chdir(t.TempDir())
+	f := &saved.Failure{
+		Origin: saved.Origin{FrontEnd: saved.Node}, Tasks: []string{"a/B"}, Suite: "a", Scenario: "B",
+		Property: rules.OneVote, Trace: "1",
+	}
+	verdict := func() string {
+		r := replay{failure: f}
+		_, text := r.verdict(&saved.Outcome{Before: saved.Counts{Failed: 20}, Now: saved.Counts{Passed: 20}})
+		return text
+	}
+	require.Contains(t, verdict(), "To keep this failure")
+
+	const kept = saved.RegressionsDir + "/old"
+	require.NoError(t, os.MkdirAll(kept, 0o777))
+	require.NoError(t, os.WriteFile(kept+"/"+runfile.ReplayName, f.Encode(), 0o666))
+	require.Contains(t, verdict(), "already a regression test, in "+kept)
+
+	f.Trace = "2"
+	require.Contains(t, verdict(), "To keep this failure", "another run of the same scenario")
+}
