@@ -285,18 +285,14 @@ func (m *module) writeGoMod() error {
 				fmt.Fprintf(&text, "require %s %s\n", r.Path, r.Version)
 			}
 		}
-		for _, r := range own.Replace {
-			if r.Old.Path == project.Module {
-				continue // the checkout is not tested by its own copy of raftcheck
-			}
-			to := r.New.Path
-			if r.New.Version == "" && !filepath.IsAbs(to) {
-				to = filepath.Join(m.c.root, filepath.FromSlash(to))
-			}
-			fmt.Fprintf(&text, "replace %s %s => %q %s\n", r.Old.Path, r.Old.Version, to, r.New.Version)
+		replacements, sumFiles := m.c.dependencies()
+		for _, r := range replacements {
+			fmt.Fprintf(&text, "replace %s %s => %q %s\n", r.Old.Path, r.Old.Version, r.New.Path, r.New.Version)
 		}
-		if data, err := os.ReadFile(filepath.Join(m.c.root, "go.sum")); err == nil {
-			sums = slices.Concat(data, []byte("\n"), sums)
+		for _, file := range sumFiles {
+			if data, err := os.ReadFile(file); err == nil {
+				sums = slices.Concat(data, []byte("\n"), sums)
+			}
 		}
 	}
 	if err := m.write("go.mod", text.String()); err != nil {

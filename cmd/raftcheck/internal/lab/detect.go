@@ -125,6 +125,9 @@ func findRaft(asked string) (dir string, err error) {
 	case len(below) == 0 && unread != nil:
 		return "", unread
 	case len(below) == 0:
+		if err := checkNotRenamed(asked); err != nil {
+			return "", err
+		}
 		return "", fmt.Errorf("no lab's Raft in %s: looked for a Go file that declares "+
 			"func Make(peers []*labrpc.ClientEnd, me int, persister, applyCh) in %s, and below; the directory has %s",
 			asked, strings.Join(looked, ", "), entries(asked))
@@ -135,12 +138,43 @@ func findRaft(asked string) (dir string, err error) {
 	}
 }
 
-// depth is how many directories deep raftsBelow searches.
+// depth is how many directories deep walkPackages searches.
 const depth = 5
 
 // raftsBelow returns the directories below asked that declare a Make which takes a lab's
 // peers. It ignores files that it cannot read.
 func raftsBelow(asked string) (dirs []string) {
+	walkPackages(asked, func(dir string, sources []source) {
+		if f, _ := findMake(sources); f != nil && takes(f, shape[0]) {
+			dirs = append(dirs, dir)
+		}
+	})
+	return dirs
+}
+
+// checkNotRenamed returns an error if a function in or below asked, which has no Make, takes Make's parameters.
+func checkNotRenamed(asked string) error {
+	var all []source
+	walkPackages(asked, func(_ string, sources []source) { all = append(all, sources...) })
+	for _, s := range all {
+		for _, d := range s.file.Decls {
+			f, ok := d.(*ast.FuncDecl)
+			if ok && f.Recv == nil && takes(f, shape[0]) && takes(f, shape[len(shape)-1]) {
+				return fmt.Errorf("%s: expected the Raft's constructor to be named Make, as in the labs; found "+
+					"func %s. Rename it, or add a func Make that calls it", s.fset.Position(f.Pos()), f.Name.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// takes reports whether the type of one of a function's parameters matches a pattern.
+func takes(f *ast.FuncDecl, param *regexp.Regexp) bool {
+	return slices.ContainsFunc(typesOf(f.Type.Params), param.MatchString)
+}
+
+// walkPackages calls visit with the student's files of each directory in or below asked.
+func walkPackages(asked string, visit func(dir string, sources []source)) {
 	filepath.WalkDir(asked, func(dir string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() {
 			return nil
@@ -151,12 +185,9 @@ func raftsBelow(asked string) (dirs []string) {
 			return fs.SkipDir
 		}
 		sources, _, _ := readPackage(asked, dir)
-		if f, _ := findMake(sources); f != nil && slices.ContainsFunc(typesOf(f.Type.Params), shape[0].MatchString) {
-			dirs = append(dirs, dir)
-		}
+		visit(dir, sources)
 		return nil
 	})
-	return dirs
 }
 
 func entries(dir string) string {

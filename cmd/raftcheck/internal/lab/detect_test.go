@@ -25,7 +25,8 @@ func TestUnusableCheckoutsAreExplained(t *testing.T) {
 			`raftcheck lab: no lab's Raft in .*: looked for a Go file that declares func Make\(.*\) in .*/raft1, ` +
 				`.*/src/raft, .*, and below; the directory has nothing in it\n`},
 		{"something else there", "../../../../adapters/lab/glue", `no lab's Raft in .*; the directory has fit\.go, .*`},
-		{"no Make", checkoutOf(t, "2024", "func Make(", "func New("), `no lab's Raft in .*; the directory has src`},
+		{"no Make", checkoutOf(t, "2024", "func Make(", "func New("),
+			`src/raft/raft\.go:\d+:1: expected the Raft's constructor to be named Make, .* found func New\. Rename`},
 		{"a parameter too few", checkoutOf(t, "2024", "me int, persister", "persister", "me: me, ", ""),
 			`src/raft: expected func Make\(\[\]\*labrpc\.ClientEnd, int, \*Persister, chan ApplyMsg\) \*Raft, .*; ` +
 				`found func Make\(\[\]\*labrpc\.ClientEnd, \*Persister, chan ApplyMsg\) \(\*Raft\)\n`},
@@ -137,6 +138,25 @@ func TestDetectModuleAbove(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []any{"6.5840", "src/raft1", "src/tester1"}, []any{got.module, got.raft, got.storedIn})
 	built(t, dir)
+}
+
+// The Raft imports a module that imports another one, and only go.work says where they are.
+func TestWorkspace(t *testing.T) {
+	dir := checkoutOf(t, "2024", `"6.5840/labgob"`, `"6.5840/labgob"`+"\n\t_ \"lib/logger\"")
+	for name, text := range map[string]string{
+		"go.work":              "go 1.21\nuse (\nsrc\nlib\nmissing\n)\nreplace a.test/config => ./config\n",
+		"lib/go.mod":           "module lib\nrequire a.test/config v1.0.0\n",
+		"lib/logger/logger.go": "package logger\nimport _ \"a.test/config\"\n",
+		"config/go.mod":        "module a.test/config\n",
+		"config/config.go":     "package config\n",
+	} {
+		writeFile(t, filepath.Join(dir, name), text)
+	}
+	graded, err := detect(dir, true)
+	require.NoError(t, err)
+	require.Contains(t, graded.hint([]byte("package lib/logger is not in std")), "go.work")
+
+	built(t, filepath.Join(dir, "src"))
 }
 
 func TestLabsOwnFilesAreLeftOut(t *testing.T) {

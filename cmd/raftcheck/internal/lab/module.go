@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -20,8 +19,10 @@ type goMod struct {
 	Module  struct{ Path string }
 	Go      string
 	Require []moduleVersion
-	Replace []struct{ Old, New moduleVersion }
+	Replace []replacement
 }
+
+type replacement struct{ Old, New moduleVersion }
 
 type moduleVersion struct{ Path, Version string }
 
@@ -38,13 +39,9 @@ func (c *checkout) readModule(src, asked string) error {
 		if err != nil || !info.Mode().IsRegular() || info.Size() > maxSource || c.graded && !isBelow(dir, asked) {
 			continue
 		}
-		out, err := exec.Command("go", "mod", "edit", "-json", name).Output()
-		if err != nil {
-			return fmt.Errorf("the go command cannot read %s: %s", name, stderrOf(err))
-		}
 		c.goMod = &goMod{path: name}
-		if err := json.Unmarshal(out, c.goMod); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+		if err := decodeGoFile("mod", name, c.goMod); err != nil {
+			return fmt.Errorf("the go command cannot read %s: %s", name, stderrOf(err))
 		}
 		if c.goMod.Module.Path == "" {
 			return fmt.Errorf("%s has no module line", name)

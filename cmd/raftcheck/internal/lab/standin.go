@@ -210,6 +210,8 @@ func (c *checkout) hint(output []byte) string {
 		return "\n(raftcheck copies only Go files, no assembly.)"
 	case c.graded && strings.Contains(string(output), "module providing package"):
 		return "\n(-grade does not use the modules in go.mod. Import only the standard library and the checkout.)"
+	case c.graded && strings.Contains(string(output), "is not in std") && project.FindAbove(c.root, "go.work") != "":
+		return "\n(-grade does not use go.work. Move the packages that you import into the module of the lab.)"
 	case member != nil:
 		return "\n(raftcheck replaces the checkout's " + string(member[1]) + " by its own. It keeps methods that you " +
 			"have added, but no fields. Move such fields to your own types, and use the methods of the lab.)"
