@@ -85,6 +85,10 @@ const Retries sim.Guarantee = "retries"
 // DurableRetries is like [Retries] for a write that is repeated after the other servers have restarted.
 const DurableRetries sim.Guarantee = "durable-retries"
 
+// Durability is the guarantee that each kind of write survives if the majority that has acknowledged it is killed at
+// once, and a different majority restarts first.
+const Durability sim.Guarantee = "durability"
+
 // ProgramGuarantees are those that the probe of a program can check. For [sim.Spare], servers that are down or
 // disconnected count as victims too.
-var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities, Reconnects, Retries, DurableRetries}
+var ProgramGuarantees = []sim.Guarantee{sim.Spare, Minorities, Reconnects, Retries, DurableRetries, Durability}

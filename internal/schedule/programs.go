@@ -72,7 +72,7 @@ var families = []family{
 		name: "Restarts", claim: "Acknowledged writes survive kill -9 and SIGTERM.", endsProcesses: true,
 		faults:     []fault{(*generator).kill, (*generator).killAtAck, (*generator).shutdown},
 		exclusive:  []fault{(*generator).killDuringStall},
-		guarantees: []sim.Guarantee{scenario.DurableRetries},
+		guarantees: []sim.Guarantee{scenario.DurableRetries, scenario.Durability},
 	},
 	{
 		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,

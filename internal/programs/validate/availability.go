@@ -52,6 +52,9 @@ func (v *Validator) Probe(guarantees []sim.Guarantee) {
 		if slices.Contains(guarantees, scenario.DurableRetries) {
 			v.checkDurableRetries(client)
 		}
+		if slices.Contains(guarantees, scenario.Durability) {
+			v.checkDurability(client)
+		}
 		if slices.Contains(guarantees, scenario.Reconnects) {
 			v.checkReconnects(client)
 		}

@@ -158,18 +158,25 @@ func (v *Validator) prepareWrites(kinds []checker.Kind, forwarder int, timeout t
 	var writes []*forwardedWrite
 	for _, kind := range kinds {
 		writer := v.workload.AddClient(timeout)
-		first := writer.Make(checker.Put, fmt.Sprint("retried-", writer.ID))
-		if _, ok := writer.DoAt(forwarder, first); !ok {
-			continue
+		if input, ok := prepareWrite(writer, kind, fmt.Sprint("retried-", writer.ID), forwarder); ok {
+			writes = append(writes, &forwardedWrite{writer: writer, input: input})
 		}
-
-		input := writer.Make(kind, first.Key)
-		if kind == checker.CompareAndSet {
-			input.Expect = first.Value
-		}
-		writes = append(writes, &forwardedWrite{writer: writer, input: input})
 	}
 	return writes
+}
+
+// prepareWrite gives a key a value, and returns a write of the given kind that would change it.
+func prepareWrite(writer *workload.Client, kind checker.Kind, key string, server int) (write checker.Input, ok bool) {
+	first := writer.Make(checker.Put, key)
+	if _, ok := writer.DoAt(server, first); !ok {
+		return checker.Input{}, false
+	}
+
+	write = writer.Make(kind, key)
+	if kind == checker.CompareAndSet {
+		write.Expect = first.Value
+	}
+	return write, true
 }
 
 // loseReplies writes at a server that does not hear its peers, and reads and overwrites the results at another. Then it
