@@ -25,15 +25,38 @@ var (
 	ignoredFields = []string{"Name", "Version", "Claim", "Features", "Settings"}
 )
 
-// writeSyntax writes the parts of a syntax tree that can affect the run, and returns the names that they use.
+// writeSyntax writes the parts of a declaration that can affect the run, and returns the names that they use.
 // The name in a selector keeps its leading dot.
-func (t Test) writeSyntax(w io.Writer, root ast.Node) (uses []string) {
-	ast.PreorderStack(root, nil, func(node ast.Node, stack []ast.Node) bool {
-		var parent ast.Node
-		if len(stack) > 0 {
-			parent = stack[len(stack)-1]
+func (t Test) writeSyntax(w io.Writer, x index, root ast.Node) (uses []string) {
+	f := filter{test: t, scope: newScope(x, root)}
+	f.omitted = f.scope.optionVariables(root)
+
+	// A variable that the remaining code uses must stay, and its definition may use further ones.
+	for before := 0; len(f.omitted) != before; {
+		before = len(f.omitted)
+		for _, name := range f.write(io.Discard, root, nil) {
+			delete(f.omitted, name)
 		}
-		if t.isIrrelevant(node, parent) {
+	}
+	return f.write(w, root, nil)
+}
+
+// A filter selects the relevant parts of one declaration.
+type filter struct {
+	test    Test
+	scope   scope
+	omitted map[string]bool // the local variables whose definitions are left out
+}
+
+// write is writeSyntax for a node below the given ancestors.
+func (f filter) write(w io.Writer, root ast.Node, ancestors []ast.Node) (uses []string) {
+	ast.PreorderStack(root, ancestors, func(node ast.Node, stack []ast.Node) bool {
+		parent := parentIn(stack)
+		if f.isOmitted(node) || f.scope.onlySetsOptions(node, parent) || f.test.isIrrelevant(node, parent) {
+			return false
+		}
+		if operand := f.scope.helperOperand(node); operand != nil {
+			uses = append(uses, f.write(w, operand, stack)...)
 			return false
 		}
 
@@ -49,6 +72,20 @@ func (t Test) writeSyntax(w io.Writer, root ast.Node) (uses []string) {
 		return !isCall || types.ExprString(call.Fun) != "raftiface.Choose"
 	})
 	return uses
+}
+
+func (f filter) isOmitted(node ast.Node) bool {
+	target, _ := targetOf(node)
+	name, ok := target.(*ast.Ident)
+	return ok && f.omitted[name.Name]
+}
+
+// parentIn returns the innermost node of a stack, or nil.
+func parentIn(stack []ast.Node) ast.Node {
+	if len(stack) == 0 {
+		return nil
+	}
+	return stack[len(stack)-1]
 }
 
 // resolveAliases gives package raftiface its own name in a file that imports it under another.
@@ -91,36 +128,21 @@ func ownContent(node ast.Node) any {
 	return nil
 }
 
-// isIrrelevant reports whether a node is a log statement, a label, a known issue, or another scenario or subtest.
+// isIrrelevant reports whether a node is a log statement, a label, or another scenario or subtest.
 func (t Test) isIrrelevant(node, parent ast.Node) bool {
 	switch node := node.(type) {
 	case *ast.ExprStmt:
 		call, ok := node.X.(*ast.CallExpr)
 		return ok && t.isIrrelevantCall(call)
-	case *ast.AssignStmt:
-		return len(node.Lhs) == 1 && strings.HasSuffix(types.ExprString(node.Lhs[0]), ".Known")
 	case *ast.KeyValueExpr:
-		return isIrrelevantField(node, parent)
+		return slices.Contains(ignoredFields, types.ExprString(node.Key)) && isDescription(parent)
 	}
 	return t.isOtherScenario(node)
 }
 
-func isIrrelevantField(pair *ast.KeyValueExpr, literal ast.Node) bool {
-	const translate = "Translate" // the only option that is code; a replay compares the others by their values
-	key := types.ExprString(pair.Key)
-	switch {
-	case isOptions(literal):
-		return key != translate
-	case isOptions(pair.Value):
-		return field(pair.Value, translate) == nil
-	}
-	has := func(name string) bool { return field(literal, name) != nil }
-	return slices.Contains(ignoredFields, key) && slices.ContainsFunc(descriptionFields, has)
-}
-
-func isOptions(node ast.Node) bool {
-	literal, ok := node.(*ast.CompositeLit)
-	return ok && literal.Type != nil && types.ExprString(literal.Type) == "raftiface.Options"
+// isDescription reports whether a node is a literal that describes a scenario or a system to raftcheck.
+func isDescription(node ast.Node) bool {
+	return slices.ContainsFunc(descriptionFields, func(name string) bool { return field(node, name) != nil })
 }
 
 func (t Test) isIrrelevantCall(call *ast.CallExpr) bool {

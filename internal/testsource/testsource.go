@@ -2,7 +2,8 @@
 // the system under test.
 //
 // A test consists of its function and of the declarations in _test.go files that it uses, directly or not. Uses are
-// found by name, without type checking. syntax.go leaves out what does not affect the run in question.
+// found by name, without type checking. syntax.go leaves out what does not affect the run in question, and
+// known.go finds the code that only provides known issues.
 package testsource
 
 import (
@@ -54,7 +55,7 @@ func (t Test) Hashes() map[string]string {
 		}
 		hash := sha256.New()
 		for _, node := range nodes {
-			pending = append(pending, t.writeSyntax(hash, node)...)
+			pending = append(pending, t.writeSyntax(hash, x, node)...)
 		}
 		hashes[name] = fmt.Sprintf("%.8x", hash.Sum(nil))
 	}

@@ -1,6 +1,8 @@
 package testsource
 
 import (
+	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -82,6 +84,7 @@ func TestOnlyRelevantEditsChangeAHash(t *testing.T) {
 		{"14", "1", ""},
 		{"15", "1", ""},
 		{"holds", "must hold", ""},
+		{`"mine", `, "\"ours\", // a comment\nOptions: known,\n", ""},
 		{`"mine", `, "\"ours\", // a comment\nOptions: raftiface.Options{Known: known},\n", ""},
 		{"c.Crash", `t.Log("here"); c.Crash`, ""},
 		{"// more", "impl.Known = nil", ""},
@@ -98,6 +101,62 @@ func TestOnlyRelevantEditsChangeAHash(t *testing.T) {
 			}
 		}
 		require.Equal(t, c.changed, changed, "%+v", c)
+	}
+}
+
+func TestKnownIssuesAreNotAnEdit(t *testing.T) {
+	const template = `package p
+var global = raftiface.Options{Known: issues()}
+var translated = raftiface.Options{Known: issues(), Translate: translate}
+func options() raftiface.Options { return global }
+func issues() []raftiface.KnownIssue { return nil }
+func addKnown(impl *I) { impl.Known = issues() }
+func withKnown(impl I, more ...K) I { impl.Known = more; return impl }
+func withMore(impl I) I { impl.Known = nil; impl.Make = other; return impl }
+func TestA(t *testing.T) {
+	size := 1
+	limit := size
+	%s
+	impl := raftiface.Implementation{Make: start(limit), %s}
+	%s
+	suites.Run(t, %s)
+}`
+	type edit struct{ before, field, after, argument string }
+	test := Test{Dir: t.TempDir(), Name: "TestA"}
+	hashes := func(e edit) map[string]string {
+		code := fmt.Sprintf(template, e.before, e.field, e.after, cmp.Or(e.argument, "impl"))
+		require.NoError(t, os.WriteFile(filepath.Join(test.Dir, "p_test.go"), []byte(code), 0o666))
+		hashes := test.Hashes()
+		require.Contains(t, hashes, "TestA", "%+v", e)
+		return hashes
+	}
+
+	for _, e := range []edit{
+		{field: "Options: global"},
+		{field: "Options: options()"},
+		{before: "k := issues(); o := raftiface.Options{Known: k}", field: "Options: o"},
+		{before: "var o raftiface.Options; o.Known = issues()", after: "impl.Options = o"},
+		{after: "impl.Options = options()"},
+		{after: "var k []K; k = append(k, issue(size)); impl.Known = k"},
+		{after: "addKnown(&impl)"},
+		{after: "impl = withKnown(impl)"},
+		{after: "k := issue()", argument: "withKnown(impl, k)"},
+	} {
+		require.Equal(t, hashes(edit{}), hashes(e), "%+v", e)
+	}
+	for _, e := range []edit{
+		{field: "Options: translated"},
+		{after: "impl.Options = translated"},
+		{before: "o := options(); o.Translate = translate", field: "Options: o"},
+		{before: "config.Options = tuned"},
+		{before: "size = 2", after: "impl.Known = issue(size, limit)"},
+		{before: "threshold = 2", after: "impl.Known = issue(threshold)"},
+		{before: "err := tune(); t.Log(err)"},
+		{after: "impl = withKnown(other)"},
+		{argument: "withKnown(other)"},
+		{argument: "withMore(impl)"},
+	} {
+		require.NotEqual(t, hashes(edit{}), hashes(e), "%+v", e)
 	}
 }
 
