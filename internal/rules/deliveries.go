@@ -59,18 +59,21 @@ type deliveryLog struct {
 	arrivals  []trace.Event // the InstallSnapshot requests that have reached the replica
 	delivered []trace.Event // commands, configurations and snapshots
 	own       []int         // the indexes that the service has passed to Snapshot
+	offered   []int         // for each arrival, the index of its sender's snapshot, as services count
 }
 
 // deliveriesUntil returns the events of the replica of a fact, up to the time of that fact.
 func (r *Result) deliveriesUntil(f Fact) deliveryLog {
 	s := deliveryLog{replica: f.Replica}
-	for _, e := range r.Trace.Events() {
+	events := r.Trace.Events()
+	for _, e := range events {
 		switch {
 		case e.At > f.At:
 			continue
 		case e.Kind == trace.Delivered && e.To == f.Replica:
 			if m := e.Message.Raft; m != nil && m.Kind == raftiface.MessageInstallSnapshot {
 				s.arrivals = append(s.arrivals, e)
+				s.offered = append(s.offered, snapshotOfSender(events, e))
 			}
 		case e.From != f.Replica:
 			continue
@@ -96,7 +99,7 @@ func (s deliveryLog) describeOldSnapshot(index int) (cause string, arrivedOld bo
 	}
 	sent := index
 	if !slices.ContainsFunc(s.arrivals, func(e trace.Event) bool { return e.Message.Raft.Last.Index == index }) {
-		if slices.Contains(s.own, index) {
+		if slices.Contains(s.own, index) && !slices.Contains(s.offered, index) {
 			return fmt.Sprintf("the service of replica %d took a snapshot at index %d itself, and no message names "+
 				"that index. A replica must not send a snapshot to a service that is already past it",
 				s.replica, index), true

@@ -31,6 +31,13 @@ func TestExplainDelivery(t *testing.T) {
 			s.request(0, 1, installSnapshot(1, entry(2, 1)), yes(1))
 			install(s)
 		}, SnapshotMonotonicity, "had already applied later entries"},
+		"late, counted from 0, at the index of its own": {func(s *script) {
+			apply(s, 1, 2, 3)
+			s.command(trace.Compacted, 1, "ab", Entry{Index: 3})
+			apply(s, 1, 4)
+			s.request(0, 1, installSnapshot(1, entry(2, 1)), yes(1))
+			install(s)
+		}, SnapshotMonotonicity, "had already applied later entries"},
 		"late copy": {func(s *script) { arrive(s); install(s); apply(s, 1, 4); arrive(s); install(s) },
 			SnapshotMonotonicity, "had already applied later entries"},
 		"overtaken snapshot": {func(s *script) { apply(s, 1, 2, 3); arrive(s); apply(s, 1, 4); install(s) },

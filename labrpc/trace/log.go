@@ -27,8 +27,9 @@ type Log struct {
 }
 
 // Add adds an event, which must not be older than the others. The order of events of one
-// instant does not matter. If the event begins a new instant, Add returns the events of
-// the previous one in order. They are valid until the next call.
+// instant matters only for a replica's printed lines and its apply channel. If the event
+// begins a new instant, Add returns the events of the previous one in order. They are
+// valid until the next call.
 func (l *Log) Add(e Event) (closed []Event) {
 	closed = l.CloseBefore(e.At)
 	l.instant = append(l.instant, e)
@@ -97,11 +98,43 @@ func attribute(instant []Event) {
 
 // sorted returns the events of the latest instant in order.
 func (l *Log) sorted() []Event {
-	if len(l.instant) > 1 {
-		slices.SortStableFunc(l.instant, Event.compare)
+	if len(l.instant) <= 1 {
+		return l.instant
+	}
+
+	deliveries := disorderedDeliveries(l.instant)
+	slices.SortStableFunc(l.instant, Event.compare)
+	for i := 0; len(deliveries) > 0; i++ {
+		if l.instant[i].Kind.reachesService() {
+			l.instant[i] = deliveries[0]
+			deliveries = deliveries[1:]
+		}
 	}
 	return l.instant
 }
+
+// disorderedDeliveries returns what each replica gave its service, in the order in which it did so, if sorting by index
+// would hide a step backwards. Otherwise it returns nil.
+func disorderedDeliveries(instant []Event) []Event {
+	latest := map[int]int{} // the index, by replica
+	for i := range instant {
+		e := &instant[i]
+		if !e.Kind.reachesService() {
+			continue
+		}
+		if e.Index < latest[e.From] {
+			isOther := func(e Event) bool { return !e.Kind.reachesService() }
+			deliveries := slices.DeleteFunc(slices.Clone(instant), isOther)
+			slices.SortStableFunc(deliveries, func(a, b Event) int { return a.From - b.From })
+			return deliveries
+		}
+		latest[e.From] = e.Index
+	}
+	return nil
+}
+
+// reachesService reports whether an event is a message on a replica's apply channel.
+func (k Kind) reachesService() bool { return k == Applied || k == Configured || k == Installed }
 
 // keep adds a closed event. A block is dropped when the others suffice.
 func (l *Log) keep(e Event) {

@@ -62,6 +62,14 @@ func TestLinesStayInOrder(t *testing.T) {
 	require.Equal(t, events, logOf(events...).Events())
 }
 
+func TestDeliveriesStayInOrder(t *testing.T) {
+	other := Event{Kind: Applied, From: 0, Index: 9}
+	command := Event{Kind: Applied, From: 1, Index: 4}
+	snapshot := Event{Kind: Installed, From: 1, Index: 3}
+	require.Equal(t, []Event{other, command, snapshot}, logOf(command, other, snapshot).Events())
+	require.Equal(t, []Event{other, snapshot, command}, logOf(snapshot, command, other).Events())
+}
+
 func TestHashCoversEveryField(t *testing.T) {
 	base := Event{At: time.Second, Kind: Applied, From: 1, To: 2}
 	hashes := map[uint64]string{
