@@ -80,7 +80,7 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 func (c *Cluster) monitor() {
 	c.PollStates(func(i int) {
 		if r := c.running(i); r != nil {
-			c.state(r)
+			c.poll(r)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
@@ -78,8 +79,7 @@ func (r *replica) startCommand(operation int, cmd Command, decide func(clients.A
 	text := r.c.textOf(cmd)
 	r.c.started.Store(text, operation) // Start may never return
 	r.c.Record(trace.Starting, r.Node, trace.Event{Text: text})
-	r.Call("Start", func() { index, term, leads = r.raft.Start(cmd) })
-	r.recordStart(text, index, term, leads)
+	index, term, leads = r.callStart(cmd, text)
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -97,6 +97,21 @@ func (r *replica) startCommand(operation int, cmd Command, decide func(clients.A
 		p.index = index
 	}
 	return index, term, leads
+}
+
+// callStart calls Start and records its results. They are zero if the replica crashes and never answers.
+func (r *replica) callStart(cmd Command, text string) (index, term int, leads bool) {
+	type result struct {
+		index, term int
+		leads       bool
+	}
+
+	started := sim.Ask(r.Instance, "Start", result{}, func() result {
+		index, term, leads := r.raft.Start(cmd)
+		r.recordStart(text, index, term, leads)
+		return result{index: index, term: term, leads: leads}
+	})
+	return started.index, started.term, started.leads
 }
 
 // decideLocked resolves pending commands after the command with the given ID was applied at an index. That command gets

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -14,12 +15,30 @@ import (
 // and adding or reordering such questions changes the trace.
 func (c *Cluster) state(r *replica) (term int, leader bool) {
 	at := c.Now()
-	r.Call("GetState", func() { term, leader = r.raft.GetState() })
-	if r.IsDown() {
-		return term, false
+	state := sim.Ask(r.Instance, "GetState", c.LastShown(r.Node), r.getState)
+	r.recordState(state, at)
+	return state.Term, state.Leader && !r.IsDown()
+}
+
+// poll is state for the monitor, which asks too often to start a goroutine each time. If the call never returns, the
+// simulator replaces the monitor.
+func (c *Cluster) poll(r *replica) {
+	at := c.Now()
+	var state rules.State
+	r.Call("GetState", func() { state = r.getState() })
+	r.recordState(state, at)
+}
+
+func (r *replica) getState() (state rules.State) {
+	state.Term, state.Leader = r.raft.GetState()
+	return state
+}
+
+// recordState records the result of a call of GetState, unless the replica has crashed.
+func (r *replica) recordState(state rules.State, calledAt time.Duration) {
+	if !r.IsDown() {
+		r.c.Record(trace.Shown, r.Node, trace.Event{Term: state.Term, Leader: state.Leader, Since: calledAt})
 	}
-	c.Record(trace.Shown, r.Node, trace.Event{Term: term, Leader: leader, Since: at})
-	return term, leader
 }
 
 // newestLeader returns the leader with the highest term among the given replicas, and that term. It
@@ -201,8 +220,8 @@ func (c *Cluster) Transfer(replica, to int) (accepted bool) {
 	}
 
 	c.NoteRequest("replica %d is asked to transfer leadership to %d", replica, to)
-	r.Call("TransferLeadership", func() {
-		accepted = r.raft.(raftiface.LeaderTransferrer).TransferLeadership(to)
+	accepted = sim.Ask(r.Instance, "TransferLeadership", false, func() bool {
+		return r.raft.(raftiface.LeaderTransferrer).TransferLeadership(to)
 	})
 	accepted = accepted && !r.IsDown()
 	if accepted {

@@ -62,8 +62,8 @@ func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool
 		return false
 	}
 
-	r.Call("ChangeMembership", func() {
-		accepted = r.raft.(raftiface.MembershipChanger).ChangeMembership(to)
+	accepted = sim.Ask(r.Instance, "ChangeMembership", false, func() bool {
+		return r.raft.(raftiface.MembershipChanger).ChangeMembership(to)
 	})
 	accepted = accepted && !r.IsDown()
 	if accepted {

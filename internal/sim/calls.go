@@ -31,6 +31,10 @@ type pendingCall struct {
 	name     string
 	since    time.Duration
 	timeout  time.Duration
+
+	// Once the call runs, these fields belong to watchCalls.
+	abandon    func() // releases the caller of [Ask]; nil for other calls, and after its use
+	isOrphaned bool   // an earlier check has found the instance down
 }
 
 // overdue describes a call that should have returned.
@@ -48,20 +52,31 @@ func (c *pendingCall) overdue() string {
 
 // Call runs f, which calls the named method of the implementation. The run fails if f panics or does not return
 // promptly. f runs on the calling goroutine, and watchCalls enforces the timeout.
-func (in *Instance) Call(name string, f func()) {
-	timeout := callTimeout
+func (in *Instance) Call(name string, f func()) { in.CallWithin(in.promptTimeout(), name, f) }
+
+// promptTimeout returns the timeout of a call that must return immediately.
+func (in *Instance) promptTimeout() time.Duration {
 	if in.sim.stalls.areLong() {
-		timeout = stalledTimeout
+		return stalledTimeout
 	}
-	in.CallWithin(timeout, name, f)
+	return callTimeout
 }
 
 // CallWithin is Call for a function that may take some time.
 func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
+	in.newCall(timeout, name).run(f)
+}
+
+func (in *Instance) newCall(timeout time.Duration, name string) *pendingCall {
+	return &pendingCall{instance: in, name: name, since: in.sim.Now(), timeout: timeout}
+}
+
+// run makes the call on the calling goroutine.
+func (c *pendingCall) run(f func()) {
+	in := c.instance
 	s := in.sim
 	node := in.Node
 	hooks.EnterReplica(node)
-	c := &pendingCall{instance: in, name: name, since: s.Now(), timeout: timeout}
 	s.calls.Store(c, nil)
 	defer s.calls.Delete(c)
 
@@ -73,12 +88,12 @@ func (in *Instance) CallWithin(timeout time.Duration, name string, f func()) {
 		case v != nil:
 			breakpoint.Crashed()
 			note := ""
-			if in.IsDown() && name != "Kill" {
+			if in.IsDown() && c.name != "Kill" {
 				note = ". It had been killed, but a call may overlap Kill or follow it, and must not panic"
 			}
-			s.ReportPanic(node, v, debug.Stack(), "replica %d panicked in %s: %v%s", node, name, v, note)
+			s.ReportPanic(node, v, debug.Stack(), "replica %d panicked in %s: %v%s", node, c.name, v, note)
 		case !returned && !in.IsDown(): // A peer may end the goroutines of a killed replica.
-			s.ReportPanic(node, nil, debug.Stack(), "%s of replica %d %s", name, node, labrpc.Goexit)
+			s.ReportPanic(node, nil, debug.Stack(), "%s of replica %d %s", c.name, node, labrpc.Goexit)
 		}
 	}()
 	f()
@@ -119,6 +134,7 @@ func (s *Sim) watchCalls() {
 		s.lifecycle.clock.Store(int64(s.Now()))
 		bubble.CollectGarbage()
 		crashed = s.replaceStuckMonitor(crashed)
+		s.abandonCalls()
 
 		c := s.overdueCall()
 		if c == nil || s.IsStopping() {
@@ -134,13 +150,13 @@ func (s *Sim) watchCalls() {
 	}
 }
 
-// isInCall reports whether the calling goroutine is inside [Instance.CallWithin].
+// isInCall reports whether the calling goroutine is inside [pendingCall.run].
 func isInCall() bool {
 	var stack [64]uintptr
 	depth := runtime.Callers(0, stack[:])
-	callWithin := reflect.ValueOf((*Instance).CallWithin).Pointer()
+	run := reflect.ValueOf((*pendingCall).run).Pointer()
 	return slices.ContainsFunc(stack[:depth], func(pc uintptr) bool {
 		f := runtime.FuncForPC(pc)
-		return f != nil && f.Entry() == callWithin
+		return f != nil && f.Entry() == run
 	})
 }

@@ -45,6 +45,7 @@
 //	run.go       Run, BeginSettling, CheckMessages, HasEnded, Daemon
 //	node.go      Boot, and the Instance: its disk, its links, its log, and its crash
 //	calls.go     Instance.Call and CallWithin, which notice panics and calls that hang
+//	ask.go       Ask, for calls that a crashed instance may never answer
 //	remote.go    BootIfRemote, Remote and Host, for code in a confined process
 //	time.go      Step, SleepBriefly, SleepAs, HashedDuration, Receive, WaitFor, WaitForScenario
 //	outage.go    AfterOutage, SinceOutage

@@ -15,10 +15,11 @@ import (
 // result stops the observer and collects everything that the run has recorded. It runs outside the bubble, and the
 // goroutines of an abandoned run may still be active.
 func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
+	hasLeaked := outcome.Left > len(s.unansweredCalls()) // The goroutines of those calls are raftcheck's.
 	f := FailureOf(outcome)
 	if f != nil {
 		s.lifecycle.ended.CompareAndSwap(0, int64(f.At))
-	} else if outcome.Left > 0 && !s.config.Implementation.MayLeak {
+	} else if hasLeaked && !s.config.Implementation.MayLeak {
 		what := fmt.Sprintf("%d goroutine(s) are still running %v after all replicas were killed, %s",
 			outcome.Left, s.killGrace(), strings.Join(outcome.Facts, "; "))
 		f = &rules.Failure{
