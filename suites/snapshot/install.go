@@ -468,4 +468,30 @@ func firstEntriesAgain(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Reliable)
 		c.Commit(c.Size())
 	}
+	for range 3 {
+		resendCompacted(c)
+	}
+}
+
+// tinyInterval is the number of indexes between two snapshots in firstEntriesAgain.
+const tinyInterval = 2
+
+// resendCompacted loses the replies of a follower while it applies entries and compacts its log. The leader takes no
+// snapshot meanwhile, so its next requests may begin inside the follower's snapshot and end with new entries.
+func resendCompacted(c *cluster.Cluster) {
+	leader := c.CheckOneLeader()
+	follower := c.NextAfter(leader, 1)
+	c.SnapshotEvery(leader, 0)
+	c.CutLink(follower, leader)
+	for range 2 {
+		c.StartMany(leader, 2*tinyInterval)
+		c.Sleep(3 * c.Heartbeat()) // until the follower has the entries, and then the commit index
+	}
+
+	// Without a delay, a leader that keeps repeating a rejected request would take seconds of CPU time.
+	c.SetLink(follower, leader, labrpc.Conditions{Delay: c.Heartbeat() / 10})
+	c.HealLink(follower, leader)
+	c.Commit(c.Size())
+	c.SetLink(follower, leader, labrpc.Reliable)
+	c.SnapshotEvery(leader, tinyInterval)
 }

@@ -221,7 +221,7 @@ var Suite = scenario.Suite{
 			Paper:         "§5.3, §7",
 			Replicas:      3,
 			Needs:         snapshots,
-			SnapshotEvery: 2,
+			SnapshotEvery: tinyInterval,
 			Run:           firstEntriesAgain,
 		},
 		{

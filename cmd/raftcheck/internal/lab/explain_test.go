@@ -52,7 +52,7 @@ func checkoutWithCauses(t *testing.T) string {
 		reply.Success = true
 		return
 	}
-	if has("not appended") && 0 < args.Prev && args.Prev <= r.disk.Base {
+	if has("not appended") && 0 < args.Prev && args.Prev < r.disk.Base {
 		reply.Success = true
 		return
 	}
@@ -141,8 +141,8 @@ func TestFailureNamesItsCause(t *testing.T) {
 		{"handler delivers", "snapshot/LateInstall", `in Install\)|needs a delay .*\.(Install|applyLoop) `},
 		{"handler delivers", "snapshot/(LateInstall|Burst)", `in Install; commands at .* applyLoop`},
 		{"bare heartbeat", "agreement/BasicAgree", `own commit index is still .* returned in the branch .*bare heart`},
-		{"not appended", "snapshot/InstallUnreliable", `not assigned to its log either.*\n.*branch .*not appended`},
-		{"no hint", "snapshot/InstallUnreliable", `handler returned in the branch .*no hint.* inside the follower's`},
+		{"not appended", "snapshot/FirstEntriesAgain", `not assigned to its log either.*\n.*branch .*not appended`},
+		{"no hint", "snapshot/FirstEntriesAgain", `handler returned in the branch .*no hint.* inside the follower's`},
 		{"saved role", "election/VoteSurvivesCrash", `in Make\) gave it the role that it had before its crash`},
 		{"idle timer", "election/VoteSurvivesCrash", `in startHeartbeats\) began to wait for a timer`},
 		{"lost signal", "election/VoteSurvivesCrash", `r.elected <- true.* dropped its signal`},
