@@ -1,6 +1,9 @@
 package sim
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // mayStayUnanswered has the methods that need not return once their replica has crashed. A Raft may pass these requests
 // to an event loop, which Kill ends.
@@ -49,4 +52,24 @@ func (s *Sim) unansweredCalls() (calls []*pendingCall) {
 	}
 	slices.SortFunc(calls, (*pendingCall).compare)
 	return calls
+}
+
+// awaitAnswers lets the calls that are pending at the end of the scenario return or time out. Otherwise the final kill
+// would excuse a call that hangs in a running replica.
+func (s *Sim) awaitAnswers() {
+	end := s.Now()
+	for !s.IsStopping() && s.isAnswerOwed(end) {
+		s.net.Sleep(PollInterval)
+	}
+}
+
+// isAnswerOwed reports whether a running instance has a call from before the given time that a crash would excuse.
+func (s *Sim) isAnswerOwed(before time.Duration) bool {
+	for key := range s.calls.Range {
+		c := key.(*pendingCall)
+		if c.since < before && !c.instance.IsDown() && slices.Contains(mayStayUnanswered, c.name) {
+			return true
+		}
+	}
+	return false
 }

@@ -107,6 +107,7 @@ func (s *Sim) runInBubble(scenario func()) {
 		s.stalls.begin()
 		runSteps(scenario)
 		s.system.Settle()
+		s.awaitAnswers()
 	}, timeout, s.lifecycle.stopped)
 	if !ended {
 		s.Report(s.Failure(rules.Harness, fmt.Sprintf("the scenario has not ended after %v", timeout)))

@@ -112,3 +112,11 @@ func TestCallThatNeverReturns(t *testing.T) {
 		})
 	}
 }
+
+// The final kill must not excuse a call that was already hanging.
+func TestCallThatHangsJustBeforeTheEnd(t *testing.T) {
+	const crashes = false
+	r := runUnanswered(t, "GetState", crashes, func(c *cluster.Cluster, _ int) { c.Sleep(time.Second) })
+	require.NotNil(t, r.Failure)
+	require.Equal(t, rules.ContractStuck, r.Failure.Property)
+}
