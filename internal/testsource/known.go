@@ -74,6 +74,10 @@ func (s scope) mayTranslate(options ast.Expr) bool {
 	if isOptionsLiteral(options) {
 		return field(options, translateField) != nil
 	}
+	if _, isForeign := withoutCall(options).(*ast.SelectorExpr); isForeign { // Its definition is out of sight.
+		return true
+	}
+
 	names := map[string]bool{}
 	s.addUses(names, options)
 	return names[translateField]
@@ -122,10 +126,16 @@ func isOptionsLiteral(node ast.Node) bool {
 // isOptions reports whether a literal, variable or call evidently has optionsType. The system under test may have
 // options too, and those are a part of the test.
 func (s scope) isOptions(expr ast.Expr) bool {
-	if call, ok := expr.(*ast.CallExpr); ok {
-		expr = call.Fun
-	}
+	expr = withoutCall(expr)
 	return isOptionsLiteral(expr) || slices.ContainsFunc(s.definitions(types.ExprString(expr)), declaresOptions)
+}
+
+// withoutCall returns the function of a call, and any other expression unchanged.
+func withoutCall(expr ast.Expr) ast.Expr {
+	if call, ok := expr.(*ast.CallExpr); ok {
+		return call.Fun
+	}
+	return expr
 }
 
 func declaresOptions(node ast.Node) bool {

@@ -146,6 +146,8 @@ func TestA(t *testing.T) {
 	}
 	for _, e := range []edit{
 		{field: "Options: translated"},
+		{field: "Options: adapter.Options()"},
+		{field: "Options: base.Options"},
 		{after: "impl.Options = translated"},
 		{before: "o := options(); o.Translate = translate", field: "Options: o"},
 		{before: "config.Options = tuned"},
