@@ -51,7 +51,6 @@ func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) {
 	for _, server := range writers {
 		v.faults.Kill(server)
 	}
-	v.sim.CountGuarantee(scenario.Durability)
 
 	for _, server := range readers {
 		if !v.sim.IsUp(server) { // The simulator may have omitted the kill.
@@ -64,6 +63,9 @@ func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) {
 	client.Retry(v.cluster.RecoveryTime(), func() bool {
 		targets.advance()
 		_, answered := client.GetFrom(targets.current(), key)
+		if answered {
+			v.sim.CountGuarantee(scenario.Durability)
+		}
 		return answered
 	})
 }
