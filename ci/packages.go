@@ -19,7 +19,7 @@ import (
 // flagsPackage is the package that defines the flags -raft.….
 const flagsPackage = project.Module + "/internal/gotest"
 
-// entryPoints are the packages that ./suites/... matches although their tests check raftcheck itself, and run no
+// entryPoints are the packages that ./suites/... matches although their tests are only examples, and run no
 // scenarios that could count towards a verdict.
 var entryPoints = []string{
 	project.Module + "/suites/programtest",

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/raft"
-	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
 )
 
@@ -22,21 +21,5 @@ func TestOldLeader(t *testing.T) {
 			c.Connect(leader)
 			c.Commit(3)
 		},
-	})
-}
-
-// One description serves all tests of an implementation, so its known issues may name the scenarios of another test.
-func TestKnownIssuesOfOtherTests(t *testing.T) {
-	impl := raft.Implementation()
-	for _, name := range []string{"chaos/Ambush", "own/OldLeaderRestarts"} {
-		issue := raftiface.KnownIssue{Property: "Claim", Scenario: name, Seeds: []uint64{7}, Reason: "an example"}
-		impl.Known = append(impl.Known, issue)
-	}
-
-	suites.RunScenarios(t, impl, suites.Scenario{
-		Name:     "Elects",
-		Claim:    "A leader is elected.",
-		Replicas: 3,
-		Run:      func(c suites.Cluster) { c.CheckOneLeader() },
 	})
 }

@@ -1,9 +1,6 @@
 package suites
 
 import (
-	"fmt"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/catalog"
@@ -18,7 +15,7 @@ import (
 // end it prints what it has checked.
 func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 	t.Helper()
-	chosen, err := choose(names)
+	chosen, err := catalog.Choose(names)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,24 +27,4 @@ func Run(t *testing.T, impl raftiface.Implementation, names ...string) {
 func RunService(t *testing.T, service serviceiface.Service) {
 	t.Helper()
 	gotest.Test{System: scenario.Service(service)}.RunSuites(t, catalog.Service(service))
-}
-
-func choose(names []string) (chosen []scenario.Suite, err error) {
-	all := catalog.Rafts()
-	if len(names) == 0 {
-		return all, nil
-	}
-	var known []string
-	for _, s := range all {
-		known = append(known, s.Name)
-		if slices.Contains(names, s.Name) {
-			chosen = append(chosen, s)
-		}
-	}
-	for _, name := range names {
-		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("suites: there is no suite %q; there are %s", name, strings.Join(known, ", "))
-		}
-	}
-	return chosen, nil
 }

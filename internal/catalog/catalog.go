@@ -2,6 +2,10 @@
 package catalog
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
@@ -60,4 +64,25 @@ func Program(p programiface.Program) scenario.Suite {
 		Pinned:    schedule.Program.Scheduled,
 		Scenarios: schedule.ForProgram(p),
 	}
+}
+
+// Choose returns the named suites for a Raft, or all of them if there are no names.
+func Choose(names []string) (chosen []scenario.Suite, err error) {
+	all := Rafts()
+	if len(names) == 0 {
+		return all, nil
+	}
+	var known []string
+	for _, s := range all {
+		known = append(known, s.Name)
+		if slices.Contains(names, s.Name) {
+			chosen = append(chosen, s)
+		}
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("suites: there is no suite %q; there are %s", name, strings.Join(known, ", "))
+		}
+	}
+	return chosen, nil
 }

@@ -1,17 +1,13 @@
 package election
 
 import (
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raft"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // TestOneRoundReachesItsTarget also checks that ordinary elections and restarts do not count as the target state.
@@ -53,45 +49,15 @@ func TestOneRoundReachesItsTarget(t *testing.T) {
 				test.stage(c, votes)
 				after = votes.hasReached(test.target, estimate)
 			})
-			require.Nil(t, result.Failure)
-			require.False(t, before)
-			require.True(t, after)
-		})
-	}
-}
-
-// Raft adds an RPC to the reference. It needs the same type name, which is part of the names of all RPCs.
-type Raft struct{ *raft.Raft }
-
-type Greeting struct{ Text string }
-
-func (Raft) Greet(_, _ *Greeting) {}
-
-// TestGreetingsAreNotPreVotes has a Raft without pre-votes that sends a message of its own when it starts.
-func TestGreetingsAreNotPreVotes(t *testing.T) {
-	impl := raft.Implementation()
-	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
-		r, err := raft.Implementation().Make(env)
-		if err != nil {
-			return nil, err
-		}
-		for _, peer := range env.Peers {
-			go peer.Call("Raft.Greet", &Greeting{Text: "hello"}, &Greeting{})
-		}
-		return Raft{r.(*raft.Raft)}, nil
-	}
-
-	for _, sc := range Suite.Scenarios {
-		if !strings.HasPrefix(sc.Name, "Votes") {
-			continue
-		}
-		t.Run(sc.Name, func(t *testing.T) {
-			result := cluster.Run(t, sim.Config{
-				Implementation: impl, Replicas: sc.Replicas, Seed: 1,
-				Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-			}, 0, sc.Run)
-			require.Nil(t, result.Failure)
-			require.Empty(t, result.NotReached)
+			if result.Failure != nil {
+				t.Fatal(result.Failure)
+			}
+			if before {
+				t.Error("the target state counts as reached before the round")
+			}
+			if !after {
+				t.Error("the round did not reach its target state")
+			}
 		})
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
-
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -19,6 +17,14 @@ func reaches(state target, events ...trace.Event) bool {
 		tracker.record(e)
 	}
 	return tracker.reached[state]
+}
+
+// check stands in for testify, which go test ./suites/... does not compile.
+func check(t *testing.T, ok bool, situation string) {
+	t.Helper()
+	if !ok {
+		t.Errorf("the tracker is wrong when %s", situation)
+	}
 }
 
 func sent(from, to int, m raftiface.Message) trace.Event {
@@ -48,13 +54,13 @@ func TestRivalAfterInstall(t *testing.T) {
 	wait := trace.Event{}
 	holds := func(events ...trace.Event) bool { return reaches(rivalAfterInstall, events...) }
 
-	assert.True(t, holds(vote, appends(2, noOp), snapshot(last), install, rival))
-	assert.False(t, holds(snapshot(last), install, rival), "there is no vote to forget")
-	assert.False(t, holds(vote, snapshot(last), wait, rival), "only a chunk has arrived")
-	assert.False(t, holds(vote, snapshot(noOp), install, rival), "the snapshot is ahead of the rival's log")
-	assert.False(t, holds(vote, snapshot(last), appends(2, noOp), install, rival), "an entry is ahead of it")
-	assert.False(t, holds(vote, snapshot(last), install, appends(3), wait, rival), "the voter has left the term")
-	assert.False(t, holds(vote, snapshot(last), install, appends(2), rival), "the voter still has a leader")
+	check(t, holds(vote, appends(2, noOp), snapshot(last), install, rival), "the target state is complete")
+	check(t, !holds(snapshot(last), install, rival), "there is no vote to forget")
+	check(t, !holds(vote, snapshot(last), wait, rival), "only a chunk has arrived")
+	check(t, !holds(vote, snapshot(noOp), install, rival), "the snapshot is ahead of the rival's log")
+	check(t, !holds(vote, snapshot(last), appends(2, noOp), install, rival), "an entry is ahead of it")
+	check(t, !holds(vote, snapshot(last), install, appends(3), wait, rival), "the voter has left the term")
+	check(t, !holds(vote, snapshot(last), install, appends(2), rival), "the voter still has a leader")
 }
 
 func TestStaleInstallReply(t *testing.T) {
@@ -70,9 +76,9 @@ func TestStaleInstallReply(t *testing.T) {
 	stepDown := trace.Event{Kind: trace.Shown, From: leader, Term: 4}
 	holds := func(events ...trace.Event) bool { return reaches(staleInstallReply, events...) }
 
-	assert.True(t, holds(campaign, snapshot, reject, leads(4), delivered(reject)))
-	assert.False(t, holds(snapshot, accept, campaign, leads(4), delivered(accept)), "the follower has the snapshot")
-	assert.False(t, holds(campaign, snapshot, reject, leads(2), delivered(reject)), "the reply deposes the leader")
-	assert.False(t, holds(campaign, snapshot, reject, leads(4), crash, delivered(reject)), "the leader has crashed")
-	assert.False(t, holds(campaign, snapshot, reject, leads(4), stepDown, delivered(reject)), "it has stepped down")
+	check(t, holds(campaign, snapshot, reject, leads(4), delivered(reject)), "the target state is complete")
+	check(t, !holds(snapshot, accept, campaign, leads(4), delivered(accept)), "the follower has the snapshot")
+	check(t, !holds(campaign, snapshot, reject, leads(2), delivered(reject)), "the reply deposes the leader")
+	check(t, !holds(campaign, snapshot, reject, leads(4), crash, delivered(reject)), "the leader has crashed")
+	check(t, !holds(campaign, snapshot, reject, leads(4), stepDown, delivered(reject)), "it has stepped down")
 }

@@ -35,3 +35,29 @@ type Entry struct {
 	Index, Term uint64
 	Data        []byte // may be empty
 }
+
+// A Log is a log of records, such as a write-ahead log. Its functions are called one after the other.
+type Log struct {
+	// Append adds a record, and returns when a power loss can no longer take it away. If Append fails, it is called
+	// again with the same record. The log may then have the record twice. Append may refuse an empty record.
+	Append func(record []byte) error
+	// Read calls found with each record, from the first to the last. It is called after open, and between appends. A
+	// log that can be read only once returns [errors.ErrUnsupported] later.
+	Read func(found func(record []byte)) error
+	// Close frees the memory of the log. It is also called after a crash, on a copy of the files.
+	Close func() error
+}
+
+// A KV is a key-value store. Its functions are called one after the other. Keys are short words, and values are never
+// empty.
+type KV struct {
+	// Set and Delete return when a power loss can no longer take their change away. If one of them fails, it is called
+	// again with the same arguments.
+	Set    func(key, value []byte) error
+	Delete func(key []byte) error
+	// Get returns the value of a key. For a missing key, it returns an empty value or the error NotFound.
+	Get      func(key []byte) (value []byte, err error)
+	NotFound error
+	// Close frees the memory of the store. It is also called after a crash, on a copy of the files.
+	Close func() error
+}

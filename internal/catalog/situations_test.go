@@ -1,4 +1,4 @@
-package suites
+package catalog_test
 
 import (
 	"slices"

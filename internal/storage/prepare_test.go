@@ -56,7 +56,7 @@ func TestAsAUser(t *testing.T) {
 	testenv.Long(t, "builds a test twice")
 	dir := t.TempDir()
 	output, err := exec.Command("go", "test", "-vet=off", "-tags=fast", "./testdata/fast",
-		"-ldflags=-X github.com/raftcheck/raftcheck/suites/storage/testdata/fast.speed=high",
+		"-ldflags=-X github.com/raftcheck/raftcheck/internal/storage/testdata/fast.speed=high",
 		"-run=TestLog/(PowerLoss|ReadErrors)", "-raft.seeds=2", "-raft.artifacts="+dir).CombinedOutput()
 	require.Error(t, err, "%s", output)
 	assert.Regexp(t, `lost: .* data/log \(by fast.open.func1, fast_test.go:\d+\)`, string(output))

@@ -1,4 +1,4 @@
-package suites
+package catalog_test
 
 import (
 	"flag"
@@ -16,7 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "write the files that are made from code")
 
-const cataloguePage = "../docs/scenarios.md"
+const cataloguePage = "../../docs/scenarios.md"
 
 func TestCatalogueIsUpToDate(t *testing.T) {
 	if *update {
@@ -25,7 +25,7 @@ func TestCatalogueIsUpToDate(t *testing.T) {
 	page, err := os.ReadFile(cataloguePage)
 	require.NoError(t, err)
 	if string(page) != catalogue() {
-		t.Error("docs/scenarios.md is out of date. Run: go test ./suites -run Catalogue -update")
+		t.Error("docs/scenarios.md is out of date. Run: go test ./internal/catalog -run Catalogue -update")
 	}
 }
 
@@ -38,7 +38,8 @@ func catalogue() string {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "# The scenarios\n\n"+
-		"Made from the suites' tables by `go test ./suites -run Catalogue -update`: %d suites, %d scenarios.\n",
+		"Made from the suites' tables by `go test ./internal/catalog -run Catalogue -update`: "+
+		"%d suites, %d scenarios.\n",
 		len(all), scenarios)
 	b.WriteString("\nIn every scenario raftcheck also checks the safety properties of Raft. " +
 		"At the end all faults stop, and the cluster must commit a command on all replicas. " +

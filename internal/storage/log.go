@@ -9,16 +9,11 @@ import (
 	"testing"
 )
 
-// A Log is a log of records, such as a write-ahead log. Its functions are called one after the other.
+// A Log is a log of records.
 type Log struct {
-	// Append adds a record, and returns when a power loss can no longer take it away. If Append fails, it is called
-	// again with the same record. The log may then have the record twice. Append may refuse an empty record.
 	Append func(record []byte) error
-	// Read calls found with each record, from the first to the last. It is called after open, and between appends. A
-	// log that can be read only once returns [errors.ErrUnsupported] later.
-	Read func(found func(record []byte)) error
-	// Close frees the memory of the log. It is also called after a crash, on a copy of the files.
-	Close func() error
+	Read   func(found func(record []byte)) error
+	Close  func() error
 }
 
 // TestLog is like [Test], for a log of records. A log that also removes records needs a [Store].

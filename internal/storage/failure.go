@@ -89,7 +89,7 @@ func fatalFailure(p rules.Property, what, quote string, at recorder.Stack) *fail
 	f := &failure{Failure: rules.Failure{Property: p, What: []string{what}, Quote: quote}}
 	f.Detail = string(debug.Stack())
 	for frame := range at.Frames() {
-		if !strings.Contains(frame.Function, "/suites/storage.(*run)") {
+		if !strings.Contains(frame.Function, "/internal/storage.(*run)") {
 			f.Places = append(f.Places, place(frame))
 		}
 	}

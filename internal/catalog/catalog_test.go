@@ -1,4 +1,4 @@
-package suites
+package catalog_test
 
 import (
 	"runtime"
@@ -7,11 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/catalog"
+	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites"
 )
 
 func TestTablesAreComplete(t *testing.T) {
@@ -26,25 +28,33 @@ func TestTablesAreComplete(t *testing.T) {
 }
 
 func TestChoose(t *testing.T) {
-	chosen, err := choose([]string{"election"})
+	chosen, err := catalog.Choose([]string{"election"})
 	require.NoError(t, err)
 	require.Len(t, chosen, 1)
 	require.Equal(t, "election", chosen[0].Name)
 
-	chosen, err = choose(nil)
+	chosen, err = catalog.Choose(nil)
 	require.NoError(t, err)
 	require.Len(t, chosen, len(catalog.Rafts()))
 
-	_, err = choose([]string{"elections"})
+	_, err = catalog.Choose([]string{"elections"})
 	require.ErrorContains(t, err, `there is no suite "elections"; there are `)
 }
 
 func TestNamedSuiteNeedsAScenario(t *testing.T) {
-	chosen, err := choose([]string{"election", "membership"})
+	chosen, err := catalog.Choose([]string{"election", "membership"})
 	require.NoError(t, err)
 	require.Nil(t, chosen[0].MissingFeatures(raft.Implementation().Features), "only one scenario needs more")
 	require.Contains(t, chosen[1].MissingFeatures(raft.Implementation().Features), "Membership")
 	require.Nil(t, chosen[1].MissingFeatures(raft.Full().Features))
+}
+
+// stepsOf returns the function of a scripted scenario.
+func stepsOf(t *testing.T, suite scenario.Suite, name string) func(*cluster.Cluster) {
+	t.Helper()
+	sc, err := suite.Find(name, "")
+	require.NoError(t, err)
+	return sc.Run
 }
 
 // reference returns the reference Raft, with extensions only if the scenario needs them.
@@ -102,4 +112,20 @@ func TestSameSeedSameTrace(t *testing.T) {
 			})
 		}
 	}
+}
+
+// One description serves all tests of an implementation, so its known issues may name the scenarios of another test.
+func TestKnownIssuesOfOtherTests(t *testing.T) {
+	impl := raft.Implementation()
+	for _, name := range []string{"chaos/Ambush", "own/OldLeaderRestarts"} {
+		issue := raftiface.KnownIssue{Property: "Claim", Scenario: name, Seeds: []uint64{7}, Reason: "an example"}
+		impl.Known = append(impl.Known, issue)
+	}
+
+	suites.RunScenarios(t, impl, suites.Scenario{
+		Name:     "Elects",
+		Claim:    "A leader is elected.",
+		Replicas: 3,
+		Run:      func(c suites.Cluster) { c.CheckOneLeader() },
+	})
 }

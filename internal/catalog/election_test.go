@@ -1,7 +1,8 @@
-package election
+package catalog_test
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites/election"
 )
 
 // An unstable peer drops most AppendEntries of leaders in even terms, so that these leaders are
@@ -42,7 +44,43 @@ func TestStaleHeartbeatsWithUnstableLeaders(t *testing.T) {
 		result := cluster.Run(t, sim.Config{
 			Implementation: impl, Replicas: 5, Seed: seed + 1,
 			Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-		}, 0, staleHeartbeats)
+		}, 0, stepsOf(t, election.Suite, "StaleHeartbeats"))
 		require.Nil(t, result.Failure, "seed %d: %v", seed+1, result.Failure)
+	}
+}
+
+// Raft adds an RPC to the reference. It needs the same type name, which is part of the names of all RPCs.
+type Raft struct{ *raft.Raft }
+
+type Greeting struct{ Text string }
+
+func (Raft) Greet(_, _ *Greeting) {}
+
+// TestGreetingsAreNotPreVotes has a Raft without pre-votes that sends a message of its own when it starts.
+func TestGreetingsAreNotPreVotes(t *testing.T) {
+	impl := raft.Implementation()
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		r, err := raft.Implementation().Make(env)
+		if err != nil {
+			return nil, err
+		}
+		for _, peer := range env.Peers {
+			go peer.Call("Raft.Greet", &Greeting{Text: "hello"}, &Greeting{})
+		}
+		return Raft{r.(*raft.Raft)}, nil
+	}
+
+	for _, sc := range election.Suite.Scenarios {
+		if !strings.HasPrefix(sc.Name, "Votes") {
+			continue
+		}
+		t.Run(sc.Name, func(t *testing.T) {
+			result := cluster.Run(t, sim.Config{
+				Implementation: impl, Replicas: sc.Replicas, Seed: 1,
+				Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
+			}, 0, sc.Run)
+			require.Nil(t, result.Failure)
+			require.Empty(t, result.NotReached)
+		})
 	}
 }

@@ -8,10 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Test calls a store at random, with power losses and other faults during the calls. After each restart, the store
-// must have all that it has acknowledged. The function open opens the store in a directory, which is empty at first.
-//
-// Each scenario is a subtest. The flags are those of the other suites, such as -raft.seeds.
+// Test runs each scenario on a store, as a subtest.
 func Test(t *testing.T, open func(dir string) (Store, error), options ...Option) {
 	t.Helper()
 	test(t, storeSystem(open), options)
@@ -45,19 +42,17 @@ type settings struct {
 	known    []raftiface.KnownIssue
 }
 
-// Skip leaves out scenarios whose faults the store does not claim to survive, such as "ReadErrors".
+// Skip leaves out scenarios.
 func Skip(scenarios ...string) Option {
 	return func(s *settings) { s.skipped = append(s.skipped, scenarios...) }
 }
 
-// Known declares failures that do not fail the test. The name of a scenario begins with "storage/". Pattern may also
-// match the function whose change was lost.
+// Known declares known issues.
 func Known(issues ...raftiface.KnownIssue) Option {
 	return func(s *settings) { s.known = append(s.known, issues...) }
 }
 
-// SyncsAtOpen adds the scenario SyncAtOpen: the power fails after a kill, before the store has written again. A Raft
-// needs this, because it acknowledges the entries that it finds. Few stores guarantee it.
+// SyncsAtOpen adds the scenario SyncAtOpen.
 func SyncsAtOpen() Option {
 	return func(s *settings) { s.profiles = append(s.profiles, syncAtOpen) }
 }

@@ -1,4 +1,4 @@
-package suites_test
+package catalog_test
 
 import (
 	"errors"

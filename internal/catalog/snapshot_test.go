@@ -1,4 +1,4 @@
-package snapshot
+package catalog_test
 
 import (
 	"sync/atomic"
@@ -13,12 +13,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/suites/snapshot"
 )
 
-// A Raft takes a while to accept a command. Its name is that of the service for RPCs.
-type Raft struct{ *raft.Raft }
+// A slowStarter takes a while to accept a command.
+type slowStarter struct{ wrapped }
 
-func (r Raft) Start(command any) (index, term int, isLeader bool) {
+func (r slowStarter) Start(command any) (index, term int, isLeader bool) {
 	time.Sleep(100 * time.Millisecond)
 	return r.Raft.Start(command)
 }
@@ -30,13 +31,13 @@ func TestAppendsAfterInstallWithSlowStart(t *testing.T) {
 	start := impl.Make
 	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		r, err := start(env)
-		return Raft{r.(*raft.Raft)}, err
+		return slowStarter{wrapped{r.(*raft.Raft)}}, err
 	}
 	for seed := range uint64(5) {
 		result := cluster.Run(t, sim.Config{
 			Implementation: impl, Replicas: 3, Seed: seed + 1,
 			Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-		}, 4, appendsAfterInstall)
+		}, 4, stepsOf(t, snapshot.Suite, "AppendsAfterInstall"))
 		require.Nil(t, result.Failure, "seed %d: %v", seed+1, result.Failure)
 	}
 }
@@ -71,6 +72,6 @@ func TestEverySaveWithSlowSnapshots(t *testing.T) {
 	result := cluster.Run(t, sim.Config{
 		Implementation: impl, Replicas: 3, Seed: 1,
 		Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-	}, 4, everySave)
+	}, 4, stepsOf(t, snapshot.Suite, "EverySave"))
 	require.Nil(t, result.Failure, "%v", result.Failure)
 }

@@ -9,18 +9,13 @@ import (
 	"testing"
 )
 
-// A KV is a key-value store. Its functions are called one after the other. Keys are short words, and values are never
-// empty.
+// A KV is a key-value store.
 type KV struct {
-	// Set and Delete return when a power loss can no longer take their change away. If one of them fails, it is called
-	// again with the same arguments.
-	Set    func(key, value []byte) error
-	Delete func(key []byte) error
-	// Get returns the value of a key. For a missing key, it returns an empty value or the error NotFound.
+	Set      func(key, value []byte) error
+	Delete   func(key []byte) error
 	Get      func(key []byte) (value []byte, err error)
 	NotFound error
-	// Close frees the memory of the store. It is also called after a crash, on a copy of the files.
-	Close func() error
+	Close    func() error
 }
 
 // TestKV is like [Test], for a key-value store.
