@@ -147,15 +147,15 @@ func (impl Implementation) Validate() error {
 		fail("raftiface: Implementation.Make is nil; it must start a replica")
 	}
 	if f := impl.Features; (f.JointConsensus || f.Learners) && !f.Membership {
-		fail("raftiface: Implementation.Features declare JointConsensus %t and Learners %t, but not Membership",
+		fail("the features declare JointConsensus %t and Learners %t, but not Membership",
 			f.JointConsensus, f.Learners)
 	}
 	if f := impl.Features; f.FollowerReads && !f.ReadIndex {
-		fail("raftiface: Implementation.Features declare FollowerReads, but not ReadIndex")
+		fail("the features declare FollowerReads, but not ReadIndex")
 	}
 	for _, n := range impl.Sizes {
 		if n < 1 {
-			fail("raftiface: Implementation.Sizes has %d; a cluster has at least one replica", n)
+			fail("the cluster sizes include %d; a cluster has at least one replica", n)
 		}
 	}
 	return errors.Join(append(errs, impl.Options.Validate())...)

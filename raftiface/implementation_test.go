@@ -27,31 +27,31 @@ func TestValidateImplementation(t *testing.T) {
 		{"negative timing", func(i *raftiface.Implementation) { i.Timing.Election = -time.Second },
 			"negative duration: election -1s"},
 		{"heartbeat not below election", func(i *raftiface.Implementation) { i.Timing.Heartbeat = 5 * time.Second },
-			"heartbeat 5s is not below election 5s"},
+			"interval 5s is not below the election time 5s"},
 		{"known issue without reason", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "election/InitialElection"}}
-		}, `Known[0] needs a property and a reason; got "" and ""`},
+		}, `known issue 1 needs a property and a reason; got "" and ""`},
 		{"known issue without evidence", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Property: "Claim", Reason: "it is wrong"}}
-		}, `Known[0] would excuse every bug that violates "Claim"`},
+		}, `known issue 1 would excuse every bug that violates "Claim"`},
 		{"a scenario is no evidence", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong"}}
-		}, "Known[0] would excuse every bug"},
+		}, "known issue 1 would excuse every bug"},
 		{"seeds without a scenario", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Seeds: []uint64{3}, Property: "Claim", Reason: "it is wrong"}}
-		}, "Known[0] has the seeds [3], but does not name their scenario"},
+		}, "known issue 1 has the seeds [3], but does not name their scenario"},
 		{"unknown kind of fact", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Fact: "sad"}}
-		}, `Known[0].Fact is "sad"; want one of ["`},
+		}, `known issue 1 has the fact "sad"; want one of ["`},
 		{"invalid pattern", func(i *raftiface.Implementation) {
 			i.Known = []raftiface.KnownIssue{{Scenario: "a/B", Property: "Claim", Reason: "it is wrong", Pattern: "("}}
-		}, "Known[0].Pattern is not a regular expression: error parsing regexp: missing closing"},
+		}, "a pattern that is not a regular expression: error parsing regexp: missing closing"},
 		{"small MaxMessage", func(i *raftiface.Implementation) { i.MaxMessage = 4096 },
-			"Options.MaxMessage is 4096, want 0 or at least 1 MiB"},
+			"message size is 4096, want 0 or at least 1 MiB"},
 		{"learners without Membership", func(i *raftiface.Implementation) { i.Features.Learners = true },
-			"Features declare JointConsensus false and Learners true, but not Membership"},
+			"features declare JointConsensus false and Learners true, but not Membership"},
 		{"cluster without replicas", func(i *raftiface.Implementation) { i.Sizes = []int{3, 0} },
-			"Sizes has 0; a cluster has at least one replica"},
+			"sizes include 0; a cluster has at least one replica"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			impl := good

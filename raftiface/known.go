@@ -48,29 +48,29 @@ const minPatternLetters = 3
 func (k KnownIssue) validate(index int) error {
 	var errs []error
 	fail := func(format string, args ...any) {
-		errs = append(errs, fmt.Errorf("raftiface: Options.Known[%d]%w", index, fmt.Errorf(format, args...)))
+		errs = append(errs, fmt.Errorf("known issue %d %w", index+1, fmt.Errorf(format, args...)))
 	}
 
 	if k.Property == "" || k.Reason == "" {
-		fail(" needs a property and a reason; got %q and %q", k.Property, k.Reason)
+		fail("needs a property and a reason; got %q and %q", k.Property, k.Reason)
 	}
 	if k.Fact == "" && k.Pattern == "" && len(k.Seeds) == 0 {
-		fail(" would excuse every bug that violates %q; want a fact, a pattern, or a scenario with seeds. "+
+		fail("would excuse every bug that violates %q; want a fact, a pattern, or a scenario with seeds. "+
 			"Run the test without this entry, and the failure prints one that identifies it", k.Property)
 	}
 	if len(k.Seeds) > 0 && k.Scenario == "" {
-		fail(" has the seeds %v, but does not name their scenario", k.Seeds)
+		fail("has the seeds %v, but does not name their scenario", k.Seeds)
 	}
 	if k.Fact != "" && !slices.Contains(factKinds, k.Fact) {
-		fail(".Fact is %q; want one of %q", k.Fact, factKinds)
+		fail("has the fact %q; want one of %q", k.Fact, factKinds)
 	}
 
 	pattern, err := syntax.Parse(k.Pattern, syntax.Perl)
 	switch {
 	case err != nil:
-		fail(".Pattern is not a regular expression: %w", err)
+		fail("has a pattern that is not a regular expression: %w", err)
 	case k.Pattern != "" && spelledOut(pattern) < minPatternLetters:
-		fail(".Pattern is %q, which does not identify a bug; want the implementation's own words, "+
+		fail("has the pattern %q, which does not identify a bug; want the implementation's own words, "+
 			"with at least %d letters or digits in each alternative", k.Pattern, minPatternLetters)
 	}
 	return errors.Join(errs...)

@@ -78,20 +78,21 @@ func (t Timing) WithDefaults() Timing {
 
 // Validate returns an error that lists all options that are invalid or contradictory.
 func (o Options) Validate() error {
+	// The messages avoid Go names, because options also come from YAML and JSON.
 	var errs []error
 	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if o.Timing.Election < 0 || o.Timing.Heartbeat < 0 {
-		fail("raftiface: Options.Timing has a negative duration: election %v, heartbeat %v",
+		fail("the timing has a negative duration: election %v, heartbeat %v",
 			o.Timing.Election, o.Timing.Heartbeat)
 	}
 	if t := o.Timing.WithDefaults(); t.Heartbeat >= t.Election {
-		fail("raftiface: Options.Timing: heartbeat %v is not below election %v", t.Heartbeat, t.Election)
+		fail("the heartbeat interval %v is not below the election time %v", t.Heartbeat, t.Election)
 	}
 	if o.WallTimeout < 0 {
-		fail("raftiface: Options.WallTimeout is negative: %v", o.WallTimeout)
+		fail("the wall timeout is negative: %v", o.WallTimeout)
 	}
 	if o.MaxMessage != 0 && o.MaxMessage < 1<<20 {
-		fail("raftiface: Options.MaxMessage is %d, want 0 or at least 1 MiB (%d)", o.MaxMessage, 1<<20)
+		fail("the maximum message size is %d, want 0 or at least 1 MiB (%d)", o.MaxMessage, 1<<20)
 	}
 	for i, k := range o.Known {
 		errs = append(errs, k.validate(i))

@@ -50,7 +50,7 @@ func newFiles(dir string) *files {
 func (f *files) install(contents map[string]string, now time.Time) error {
 	for _, name := range slices.Sorted(maps.Keys(contents)) {
 		if !fs.ValidPath(name) {
-			return fmt.Errorf(`Program.Files: want a relative path such as "conf/server.toml", got %q`, name)
+			return fmt.Errorf(`initial files: want a relative path such as "conf/server.toml", got %q`, name)
 		}
 		for i := range name {
 			if name[i] == '/' && f.disk.Lookup(name[:i]) == nil {
@@ -59,7 +59,7 @@ func (f *files) install(contents map[string]string, now time.Time) error {
 		}
 		file, err := f.disk.Create(name, nil)
 		if err != nil {
-			return fmt.Errorf("Program.Files: %w", err)
+			return fmt.Errorf("initial files: %w", err)
 		}
 		file.Write(0, []byte(contents[name]), nil)
 	}

@@ -149,7 +149,7 @@ var faults = map[string]fault{
 		"Implementation.Name is empty"},
 	"known failure without evidence": {node.Hello,
 		instead(`{"protocol":1,"name":"n","version":"v","known":[{"property":"Claim","reason":"r"}]}`), "",
-		"Known[0] would excuse every bug"},
+		"known issue 1 would excuse every bug"},
 	"no heartbeat": {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","timing":{"heartbeat":0}}`),
 		"", "timing.heartbeat: expected an integer of at least 1, got 0"},
 }

@@ -2,6 +2,7 @@ package programs
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/machine"
@@ -39,8 +40,9 @@ func (r runner) runTwice(t *testing.T) *rules.Result {
 	}
 
 	result.Program.DivergedSeeds = 1
-	result.Hints = append(result.Hints, "the program does NOT repeat with the same seed, so a failure may not replay. "+
-		describeDifference(first[common:], second[common:]))
+	hint := "the program is NOT deterministic, so a failure may not replay. " +
+		describeDifference(first[common:], second[common:])
+	result.Hints = slices.Insert(result.Hints, 0, hint)
 	return result
 }
 

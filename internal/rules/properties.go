@@ -226,7 +226,7 @@ var properties = map[Property]struct {
 	Feature:         {Contract, "a replica does something that a declared feature rules out (raftiface.Features)"},
 	ContractLeak:    {Contract, "goroutines of a killed replica are still running (raftiface, Kill)"},
 	ContractMemory:  {Contract, "the replicas use more and more memory"},
-	ContractProgram: {NoVerdict, "the test describes the program wrongly (programiface.Program)"},
+	ContractProgram: {NoVerdict, "the test's description of the program is wrong"},
 	SharedState:     {Contract, "nodes share data without sending it in a message"},
 	ServerError:     {Contract, "a server of a program exited by itself"},
 	NoPanic:         {Contract, "the implementation panicked or crashed"},

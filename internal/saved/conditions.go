@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/yamlname"
 )
 
 // Conditions say what a run has tested. A run that passes under other conditions says nothing about a saved failure.
@@ -57,13 +58,21 @@ func (f *Failure) Doubts(replay results.Run, now Conditions) (doubts []string) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(before.Declared)) {
 		if before.Declared[name] != now.Declared[name] {
-			doubts = append(doubts, describeChange(name, before.Declared[name], now.Declared[name]))
+			doubts = append(doubts, describeChange(f.nameOf(name), before.Declared[name], now.Declared[name]))
 		}
 	}
 	if !f.IsCheckedBy(replay) {
 		doubts = append(doubts, fmt.Sprintf("%s is now ignored, or needs messages that cannot be decoded", f.Property))
 	}
 	return append(doubts, f.changedChoices(replay.Choices)...)
+}
+
+// nameOf returns the user's name for a key of [Conditions.Declared].
+func (f *Failure) nameOf(declaration string) string {
+	if f.Origin.FrontEnd == Program {
+		return yamlname.Of(declaration)
+	}
+	return declaration
 }
 
 // changedChoices describes the options that were added or removed, or that no longer offer their saved value.

@@ -29,7 +29,7 @@ type Node struct {
 // %[1]s several times. List panics if it has other verbs, or none.
 func (n Node) List(format string) string {
 	if strings.Contains(fmt.Sprintf(format, n.Host), "%!") {
-		panic(fmt.Errorf("programiface: Node.List: want %%s once, or %%[1]s several times; got %q", format))
+		panic(fmt.Errorf("invalid format for List: want %%s once, or %%[1]s several times; got %q", format))
 	}
 
 	var all []string

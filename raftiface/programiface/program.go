@@ -141,8 +141,9 @@ var settingName = regexp.MustCompile(`^[A-Za-z]\w*$`)
 
 // Validate returns an error that lists everything in the description that is missing or contradictory.
 func (p Program) Validate() error {
+	// Mistakes that a YAML file can also contain are described without Go names.
 	errs := []error{p.Options.Validate()}
-	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf("programiface: "+format, args...)) }
+	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 
 	hasOneServer := (p.Main == "") != (p.Command == "")
 	if p.Name == "" || !hasOneServer || p.Args == nil || p.Connect == nil {
@@ -153,37 +154,37 @@ func (p Program) Validate() error {
 	}
 	for name, operation := range p.Admin {
 		if name == "" || operation == nil {
-			fail("Program.Admin has %q, want a name and a function", name)
+			fail("the admin operation %q needs a name and an implementation", name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Settings)) {
 		if !settingName.MatchString(name) {
-			fail("Program.Settings has %q, want a letter followed by letters, digits and underscores", name)
+			fail("a setting is named %q, want a letter followed by letters, digits and underscores", name)
 		}
 		if len(p.Settings[name]) == 0 {
-			fail("Program.Settings has no values for %q, want at least one", name)
+			fail("the setting %q has no values, want at least one", name)
 		}
 	}
 
 	if p.DetectsCorruption && p.DynamicQuorum {
-		fail("Program.DetectsCorruption needs a majority that restarts on its own; leave it unset with DynamicQuorum")
+		fail("corruption cannot be tested with a dynamic quorum, because it needs a majority that restarts on its own")
 	}
 	if p.ReplicationFactor < 0 {
-		fail("Program.ReplicationFactor is %d, want at least 0", p.ReplicationFactor)
+		fail("the replication factor is %d, want at least 0", p.ReplicationFactor)
 	}
 	if largest := slices.Max(p.Implementation().Sizes); p.ReplicationFactor > largest {
-		fail("Program.ReplicationFactor is %d, want at most %d, the largest of Program.Sizes",
+		fail("the replication factor is %d, want at most %d, the largest cluster size",
 			p.ReplicationFactor, largest)
 	}
 	if p.Translate != nil || p.UnlockedSaves || p.MaxMessage != 0 || p.MayLeak {
 		fail("Options.Translate, UnlockedSaves, MaxMessage and MayLeak do not apply to a Program; leave them unset")
 	}
 	if n := p.MaxValueSize; n != 0 && (n < minValueSize || n > maxValueSize) {
-		fail("Program.MaxValueSize is %d, want %d to %d", n, minValueSize, maxValueSize)
+		fail("the maximum value size is %d, want %d to %d", n, minValueSize, maxValueSize)
 	}
 	for _, n := range p.Sizes {
 		if n < 1 || n > maxServers {
-			fail("Program.Sizes has %d, want 1 to %d", n, maxServers)
+			fail("the cluster sizes include %d, want 1 to %d", n, maxServers)
 		}
 	}
 	return errors.Join(errs...)

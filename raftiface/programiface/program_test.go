@@ -19,5 +19,5 @@ func TestDynamicQuorumExcludesCorruption(t *testing.T) {
 	require.NoError(t, validate(Program{DynamicQuorum: true}))
 	require.NoError(t, validate(Program{DetectsCorruption: true}))
 	require.ErrorContains(t, validate(Program{DynamicQuorum: true, DetectsCorruption: true}),
-		"leave it unset with DynamicQuorum")
+		"cannot be tested with a dynamic quorum")
 }

@@ -22,5 +22,5 @@ func TestServiceHasTheOptionsOfARaft(t *testing.T) {
 	require.Equal(t, service.Options, service.Implementation().Options)
 
 	service.WallTimeout = -time.Second
-	require.ErrorContains(t, service.Validate(), "WallTimeout is negative: -1s")
+	require.ErrorContains(t, service.Validate(), "wall timeout is negative: -1s")
 }

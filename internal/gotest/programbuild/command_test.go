@@ -128,6 +128,6 @@ func TestCommand(t *testing.T) {
 		// A symbolic link leads to the kernel's own file, which has the real time.
 		r = runScenario(t, afterScript(p, "ln -s /proc/uptime /tmp/up; grep . /tmp/up", ""), "NoFaults", 1)
 		require.Equal(t, 1, r.Program.DivergedSeeds)
-		require.Regexp(t, `does NOT repeat.* first call that differs is write of thread "grep"`, r.Hints)
+		require.Regexp(t, `is NOT deterministic.* first call that differs is write of thread "grep"`, r.Hints)
 	})
 }

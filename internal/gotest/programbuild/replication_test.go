@@ -83,7 +83,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Zero(t, r.Program.Outages)
 		require.Contains(t, r.Hints,
-			"Program.ReplicationFactor is 1, so at most 0 of 3 servers were away while the others had to serve")
+			"Program.ReplicationFactor is 1, so availability was checked with at most 0 of 3 servers down")
 	})
 	t.Run("a server only forwards after its restart", func(t *testing.T) {
 		requireFailure(t, run(t, "leaves", 0, "Restarts"), rules.EqualCopies, "copy of server 2")
@@ -156,6 +156,6 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		require.Zero(t, runWith(t, p, "needs-init", "NoFaults", 1).FaultsInEffect)
 
 		p.Init = func(programiface.Node) []string { return []string{"needs-init", "0"} }
-		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServerError, "the command of Program.Init")
+		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServerError, "the init command")
 	})
 }

@@ -33,7 +33,7 @@ func (f *Injector) Shutdown(server int) {
 // Upgrade makes a server run the current version of the program from its next start on.
 func (f *Injector) Upgrade(server int) {
 	f.sim.Require(f.cluster.Program.UpgradeFrom != "",
-		"the schedule upgrades a server, but Program.UpgradeFrom is not set")
+		"the schedule upgrades a server, but %s is not set", f.cluster.Program.NameOf("Program.UpgradeFrom"))
 	version := cmp.Or(f.cluster.Program.Main, "the present version")
 	f.sim.Inject("upgrade", []int{server}, fmt.Sprintf("server %d gets %s", server, version), func() {
 		f.cluster.Servers[server].Upgrade()
@@ -72,7 +72,8 @@ const normalSpeedPercent = 100
 // SetClock moves the wall clock of a server forward or back, and sets the speed of its clocks in percent. The program
 // must declare AnyClocks.
 func (f *Injector) SetClock(server int, jump time.Duration, percent int) {
-	f.sim.Require(f.cluster.Program.AnyClocks, "the schedule changes a clock, but Program.AnyClocks is not set")
+	f.sim.Require(f.cluster.Program.AnyClocks,
+		"the schedule changes a clock, but %s is not set", f.cluster.Program.NameOf("Program.AnyClocks"))
 	text := fmt.Sprintf("the clock of server %d jumps by %v, and runs at %d%%", server, jump, percent)
 	f.sim.Inject("clock", []int{server}, text, func() {
 		if jump != 0 || percent != normalSpeedPercent {

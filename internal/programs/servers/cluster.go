@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/internal/yamlname"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
@@ -27,6 +28,14 @@ type Setup struct {
 	// IsYAMLTest means that the test is described in YAML. The client process is then the raftcheck command,
 	// which runs under the supervisor. Otherwise it is the user's Go test, rebuilt for the simulation.
 	IsYAMLTest bool
+}
+
+// NameOf returns the user's name for a Go field such as "Program.Sizes" or "GetLocal".
+func (s Setup) NameOf(field string) string {
+	if s.IsYAMLTest {
+		return yamlname.Of(field)
+	}
+	return field
 }
 
 // RunsUnderSupervisor reports whether the servers are ordinary executables that the supervisor traces: a Command, or a

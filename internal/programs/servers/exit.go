@@ -98,7 +98,7 @@ func (c *Cluster) reportExit(in *sim.Instance, exit machine.Exit) {
 	if isErrorExit(f) {
 		switch {
 		case c.isInit(in):
-			f.Causes = append(f.Causes, "this was the command of Program.Init: "+s.DescribeStart())
+			f.Causes = append(f.Causes, "this was the init command: "+s.DescribeStart())
 		case !c.HasFormed():
 			f.Causes = append(f.Causes, s.DescribeStart())
 		}

@@ -11,9 +11,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sanitizer"
 )
 
-// RaiseTimeoutAdvice is the advice for a run that has reached a limit on real time or CPU time.
-const RaiseTimeoutAdvice = "virtual time hardly advances while a process works, so it must sleep when it waits for " +
-	"something. If it really needs this long, raise Options.WallTimeout (wall-timeout in a YAML file)"
+// RaiseTimeoutAdvice returns the advice for a run that has reached a limit on real time or CPU time.
+func (c *Cluster) RaiseTimeoutAdvice() string {
+	return "virtual time hardly advances while a process works, so it must sleep when it waits for something. " +
+		"If it really needs this long, raise " + c.Program.NameOf("Options.WallTimeout")
+}
 
 // ExitFailure describes the unexpected exit of the named process. The lines are the end of its log, with their times.
 func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit) rules.Failure {
@@ -28,7 +30,7 @@ func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit)
 		f = c.LimitFailure(fmt.Sprintf("%s has taken more than %d GiB of memory, which is the most "+
 			"that a simulated machine has", process, machine.MaxMemory>>30))
 	case exit.Overloaded != "":
-		return c.LimitFailure(exit.Overloaded, RaiseTimeoutAdvice)
+		return c.LimitFailure(exit.Overloaded, c.RaiseTimeoutAdvice())
 	case exit.Endless:
 		f = c.LimitFailure(process+" has run in a loop for seconds without waiting",
 			"raftcheck cannot tell an endless loop from a long computation. If this code does end, make it cheaper "+
@@ -38,7 +40,7 @@ func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit)
 			"perhaps because the host ran out of memory", process, exit.Status))
 	case exit.Hung:
 		f = c.LimitFailure(fmt.Sprintf("%s has not become idle within %v of real time",
-			process, c.IdleTimeout), RaiseTimeoutAdvice)
+			process, c.IdleTimeout), c.RaiseTimeoutAdvice())
 	case exit.Crash != "":
 		f = c.sim.Failure(rules.NoPanic, process+" crashed: "+logs.Truncate(firstLine))
 		f.Quote = firstLine

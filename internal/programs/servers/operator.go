@@ -120,7 +120,8 @@ func (o *Operator) Join(server int) {
 
 // enqueue injects a change as a fault of the given kind, and starts the operator's goroutine if necessary.
 func (o *Operator) enqueue(server int, kind, text string, change func()) {
-	o.sim.Require(o.cluster.Program.Leaves, "the schedule changes the members, but Program.Leaves is not set")
+	o.sim.Require(o.cluster.Program.Leaves,
+		"the schedule changes the membership, but %s is not set", o.cluster.Program.NameOf("Program.Leaves"))
 	if o.client == nil {
 		o.client = o.newClient()
 	}
@@ -245,7 +246,7 @@ func (o *Operator) remove(server int) {
 // requestUntilDone sends a change to the members in turn, beginning with a random one, until it succeeds.
 func (o *Operator) requestUntilDone(change Change, server int) {
 	o.markChanging()
-	o.setActivity(fmt.Sprintf("%s of server %d", change, server))
+	o.setActivity(fmt.Sprintf("%s of server %d", o.cluster.Program.NameOf(string(change)), server))
 
 	targets := o.cluster.MemberIDs()
 	event := "left"

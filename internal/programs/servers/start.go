@@ -74,7 +74,7 @@ func (c *Cluster) RunInit(server int) (ok bool) {
 	c.sim.Boot(server)
 	exited := c.sim.Until(c.LivenessTimeout(), s.Instance().IsDown)
 	if !exited {
-		what := fmt.Sprintf("the command of Program.Init has not exited within %v", c.LivenessTimeout())
+		what := fmt.Sprintf("the init command did not exit within %v", c.LivenessTimeout())
 		c.sim.Step()
 		stacks := s.Machine.Stacks()
 		c.sim.Step()
@@ -163,11 +163,16 @@ func (c *Cluster) failOnPanic(server int) {
 		return
 	}
 
+	problem := "Args, Init, Env or Files panicked"
+	if c.Program.IsYAMLTest {
+		problem = "a template in command, init, env or files failed"
+	}
 	f := c.sim.Failure(rules.ContractProgram, fmt.Sprintf(
-		"Args, Init, Env or Files panicked for server %d in a cluster of %d: %v", server, c.sim.Size(), value))
+		"%s for server %d in a cluster of %d: %v", problem, server, c.sim.Size(), value))
 	f.Detail = string(debug.Stack())
 	f.Places = bubble.Culprit(f.Detail)
-	f.Causes = []string{"if the program does not support this number of servers, set Program.Sizes"}
+	f.Causes = []string{"if the program does not support this number of servers, set " +
+		c.Program.NameOf("Program.Sizes")}
 	c.sim.FailWith(f)
 }
 

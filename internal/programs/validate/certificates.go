@@ -46,8 +46,12 @@ func (v *Validator) explainCertificate() string {
 }
 
 func (v *Validator) adviseDate(problem string) string {
-	return fmt.Sprintf("the simulated clocks start on %s, and %s. Choose a day on which it is valid with -date "+
-		"(-raft.date for go test)", v.config.Date.Format(time.DateOnly), problem)
+	flag := "-raft.date"
+	if v.cluster.Program.IsYAMLTest {
+		flag = "-date"
+	}
+	return fmt.Sprintf("the simulated clocks start on %s, and %s. Choose a day on which it is valid with %s",
+		v.config.Date.Format(time.DateOnly), problem, flag)
 }
 
 // configurationFiles returns the contents of a server's initial files, and of the certificates on the host that those

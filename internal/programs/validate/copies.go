@@ -117,11 +117,12 @@ func (v *Validator) compareCopy(client *workload.Client, server int, key string)
 	case !wasReread:
 		v.failUnansweredRead(clients.AnyServer, key)
 	case local.Failed:
-		v.failLiveness("server %d has not answered GetLocal of key %s within %v after the faults stopped",
-			server, key, v.timeout())
+		v.failLiveness("server %d has not answered %s of key %s within %v after the faults stopped",
+			server, v.cluster.Program.NameOf("GetLocal"), key, v.timeout())
 	default:
-		what := fmt.Sprintf("the own copy of server %d has %q for key %s, but Get returns %q. One of them is "+
-			"wrong: they have differed for %v without a fault", server, local.Output.Value, key, want, v.timeout())
+		what := fmt.Sprintf("the own copy of server %d has %q for key %s, but %s returns %q. One of them is "+
+			"wrong: they have differed for %v without a fault",
+			server, local.Output.Value, key, v.cluster.Program.NameOf("Get"), want, v.timeout())
 		v.divergedServer = v.cluster.Servers[server]
 		v.sim.Fail(rules.EqualCopies, what, v.divergedServer.QuoteLog(v.sim.Now()))
 	}

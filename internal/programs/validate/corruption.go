@@ -51,7 +51,7 @@ func (v *Validator) Corrupt(victim int, kind disk.CorruptionKind) {
 		return
 	}
 	v.sim.Require(v.cluster.Program.DetectsCorruption,
-		"the schedule corrupts a file, but Program.DetectsCorruption is not set")
+		"the schedule corrupts a file, but %s is not set", v.cluster.Program.NameOf("Program.DetectsCorruption"))
 	v.sim.Require(slices.Contains(v.cluster.MemberIDs(), victim) && v.canTolerate([]int{victim}),
 		"server %d is not a member that the cluster can spare, so its files were not corrupted", victim)
 

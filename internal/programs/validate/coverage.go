@@ -18,7 +18,7 @@ func (v *Validator) requireEachKindOfWrite(client *workload.Client) {
 	for _, op := range unproven {
 		if ok := client.Repeat(op.Input, v.timeout()); !ok {
 			v.failLiveness("each %s has returned an error, also for %v after the faults stopped",
-				clients.FunctionOf(op.Input.Kind), v.timeout())
+				v.cluster.Program.NameOf(clients.FunctionOf(op.Input.Kind)), v.timeout())
 		}
 	}
 }
@@ -74,8 +74,8 @@ func (v *Validator) requireVisibleLeader() {
 	})
 	if !found {
 		v.sim.Fail(rules.ContractProgram, fmt.Sprintf("the faults could not aim at the leader: although the cluster "+
-			"accepts writes, IsLeader has not returned true within %v for any server. Fix it, or leave it out",
-			workload.IsLeaderTimeout))
+			"accepts writes, %s has not returned true within %v for any server. Fix it, or leave it out",
+			v.cluster.Program.NameOf("IsLeader"), workload.IsLeaderTimeout))
 	}
 }
 
@@ -96,7 +96,8 @@ func (v *Validator) UseLargeValues(size int) {
 		if _, ok := client.ReadEach([]string{input.Key}, clients.AnyServer, v.timeout()); !ok {
 			f := v.diagnoseLiveness("a server has accepted a value of %d bytes, but each read of it has failed for %v",
 				size, v.timeout())
-			f.Causes = append(f.Causes, "if the program or Get supports only smaller values, set Program.MaxValueSize")
+			f.Causes = append(f.Causes, "if the program or its client supports only smaller values, set "+
+				v.cluster.Program.NameOf("Program.MaxValueSize"))
 			v.sim.FailWith(f)
 		}
 		v.workload.EnableLargeValues(size)
@@ -105,5 +106,5 @@ func (v *Validator) UseLargeValues(size int) {
 
 	v.sim.NoteNotReached(fmt.Sprintf("no server has accepted a value of %d bytes", size))
 	v.notes = append(v.notes, fmt.Sprintf("no server has accepted a value of %d bytes. If the program has a lower "+
-		"limit, set Program.MaxValueSize. %s", size, v.describeLastError(began)))
+		"limit, set %s. %s", size, v.cluster.Program.NameOf("Program.MaxValueSize"), v.describeLastError(began)))
 }

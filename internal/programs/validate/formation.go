@@ -40,7 +40,8 @@ func (v *Validator) AwaitSetUp() {
 		if reply.NotSent {
 			function = "Connect"
 		}
-		v.failLiveness("%s has failed for %v after the servers started", function, v.timeout())
+		v.failLiveness("%s has failed for %v after the servers started",
+			v.cluster.Program.NameOf(function), v.timeout())
 	}
 }
 
@@ -54,7 +55,7 @@ func (v *Validator) AwaitJoin(client *workload.Client, server int) {
 			return ok
 		})
 		if !joined {
-			v.failLiveness("Join of server %d has failed for %v", server, v.timeout())
+			v.failLiveness("%s of server %d has failed for %v", v.cluster.Program.NameOf("Join"), server, v.timeout())
 		}
 		if !hasJoin { // The server joins by itself, and nothing shows when, so wait for half the time of an election.
 			v.sim.Sleep(v.cluster.Election / 2)
@@ -117,8 +118,11 @@ func (v *Validator) checkGetOfMissingKey(client *workload.Client) {
 			continue
 		}
 		if ok := client.GetProbeKey(i); ok {
-			f := v.sim.Failure(rules.ContractProgram,
-				`Get returns an error for a key that does not exist. Want "" and no error`)
+			what := `Get returns an error for a key that does not exist. Want "" and no error`
+			if v.cluster.Program.IsYAMLTest {
+				what = `get returns an error for a key that does not exist. Want an empty value, or the answer "no"`
+			}
+			f := v.sim.Failure(rules.ContractProgram, what)
 			f.Causes = []string{readErrors}
 			v.sim.FailWith(f)
 		}
@@ -148,10 +152,13 @@ func (v *Validator) awaitReplication(client *workload.Client, since time.Duratio
 
 	f := v.sim.Failure(rules.ContractProgram, fmt.Sprintf("the servers are not one cluster: a write has succeeded, "+
 		"but the servers %v have got no data from any other server for %v", isolated, v.timeout()))
+	addresses := "Node.Hosts or Node.List"
+	if v.cluster.Program.IsYAMLTest {
+		addresses = "{{.Hosts}} or {{.List}}"
+	}
 	f.Causes = []string{
-		"each server must get the addresses of the others, " +
-			"from Node.Hosts or Node.List ({{.Hosts}} in a YAML file). " +
-			"If a server can only join a cluster that has a leader, set Program.Joins (joins: true)",
+		"each server must get the addresses of the others, from " + addresses + ". " +
+			"If a server can only join a cluster that has a leader, set " + v.cluster.Program.NameOf("Program.Joins"),
 		v.describeSockets(since),
 	}
 	for _, i := range isolated {
@@ -199,8 +206,7 @@ func readFromEach(client *workload.Client, targets []int) (silent []int) {
 
 // noteSilentServers notes that the final reads were incomplete, and which members have never answered an operation.
 func (v *Validator) noteSilentServers() {
-	v.notes = append(v.notes, "some servers did not answer reads before the faults, so the last reads asked "+
-		"only a server that answered")
+	v.notes = append(v.notes, "some servers did not answer reads before the faults, so the final reads skipped them")
 
 	for _, i := range v.cluster.MemberIDs() {
 		s := v.cluster.Servers[i]

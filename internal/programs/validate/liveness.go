@@ -41,7 +41,8 @@ func (v *Validator) diagnoseLiveness(format string, args ...any) rules.Failure {
 	if !v.cluster.HasFormed() {
 		f.Causes = append(f.Causes, v.cluster.Servers[0].DescribeStart())
 		if v.sim.Size() == 1 {
-			f.Causes = append(f.Causes, "this run has one server. If the program needs more, set Program.Sizes")
+			f.Causes = append(f.Causes, "this run has one server. If the program needs more, set "+
+				v.cluster.Program.NameOf("Program.Sizes"))
 		}
 	}
 

@@ -60,33 +60,38 @@ func (v *Validator) missedTargetState() string {
 	return ""
 }
 
-// hints returns notes about what the run has tolerated, or could not check.
+// hints returns notes about what the run could not check, or has tolerated. The most important ones come first.
 func (v *Validator) hints(r *rules.Result) []string {
-	hints := slices.Concat(v.cluster.Machines.Limits(), v.notes)
-	if v.cluster.Stats().RestartedOnExit {
-		hints = append(hints, "a server exited by itself and was restarted, which Program.RestartOnExit allows")
+	program := v.cluster.Program
+	hints := slices.Clone(v.notes)
+	if program.WriteBeforeRead {
+		hints = append(hints, program.NameOf("Program.WriteBeforeRead")+
+			" is set, so reads were only checked right after a write")
 	}
-	if v.cluster.Program.DynamicQuorum {
-		hints = append(hints, "Program.DynamicQuorum is set, so a majority had to serve alone only after recovery")
-	}
-	if v.cluster.Program.WriteBeforeRead {
-		hints = append(hints, "Program.WriteBeforeRead is set, so reads without such a write were not checked")
+	if program.DynamicQuorum {
+		hints = append(hints, program.NameOf("Program.DynamicQuorum")+
+			" is set, so failover was only required of a fully recovered cluster")
 	}
 	hints = append(hints, v.describeDecoding(r)...)
 	if v.operator.Stats().Skipped > 0 {
-		hints = append(hints, "a membership change was left out, because it would have been unsafe at its time")
+		hints = append(hints, "a membership change was left out, because it would have been unsafe at that moment")
 	}
 
-	copies := v.cluster.Program.ReplicationFactor
+	copies := program.ReplicationFactor
 	members := len(v.cluster.MemberIDs())
 	maxMinority := (members - 1) / 2
 	if tolerance := v.cluster.FaultTolerance(); copies > 0 && tolerance < maxMinority {
-		hints = append(hints, fmt.Sprintf("Program.ReplicationFactor is %d, so at most %d of %d servers were away "+
-			"while the others had to serve", copies, tolerance, members))
+		hints = append(hints, fmt.Sprintf("%s is %d, so availability was checked with at most %d of %d servers down",
+			program.NameOf("Program.ReplicationFactor"), copies, tolerance, members))
 	} else if v.sim.Size() == 2 {
-		hints = append(hints, "two servers cannot spare one, so replication was not checked with this size")
+		hints = append(hints, "a cluster of two tolerates no failure, so replication was not checked with this size")
 	}
-	return hints
+
+	if v.cluster.Stats().RestartedOnExit {
+		hints = append(hints, fmt.Sprintf("a server exited by itself and was restarted, which %s allows",
+			program.NameOf("Program.RestartOnExit")))
+	}
+	return append(hints, v.cluster.Machines.Limits()...)
 }
 
 // describeDecoding returns notes about the protocol invariants that could not be checked.
@@ -99,7 +104,7 @@ func (v *Validator) describeDecoding(r *rules.Result) []string {
 	case v.cluster.Program.CorruptsFiles:
 		return []string{"the messages between the servers are not checked in runs that corrupt files"}
 	case v.cluster.Program.IsYAMLTest:
-		return []string{"the messages between the servers were not checked, because that needs a decoder in Go"}
+		return []string{"the messages between the servers were not checked, only what clients saw"}
 	}
 	return []string{"the messages between the servers were not checked, because Program.Decode is not set"}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs/logs"
-	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
@@ -133,7 +132,7 @@ func (v *Validator) reclassifyAbandoned(r *rules.Result) {
 
 	r.Failure = &rules.Failure{Property: rules.ResourceLimit, At: f.At, What: f.What, Detail: f.Detail, External: true}
 	if f.Property == rules.ContractStuck {
-		r.Failure.Causes = []string{v.cluster.Machines.DescribeBusiest(f.At), servers.RaiseTimeoutAdvice}
+		r.Failure.Causes = []string{v.cluster.Machines.DescribeBusiest(f.At), v.cluster.RaiseTimeoutAdvice()}
 	}
 }
 

@@ -84,8 +84,8 @@ func (v *Validator) watchUntilMarker(
 
 	if !delivered {
 		if markerKeys != nil { // The checker ignores unknown keys, so it would check nothing.
-			v.sim.Fail(rules.ContractProgram, fmt.Sprintf("Connection.Watch has delivered %v with the key %q. "+
-				"Want the key that Put has got", marker, markerKeys[0]))
+			v.sim.Fail(rules.ContractProgram, fmt.Sprintf("%s has delivered %v with the key %q. "+
+				"Want the key that was written", v.cluster.Program.NameOf("Connection.Watch"), marker, markerKeys[0]))
 		}
 		v.failLiveness("no watch on %s has delivered %v within %v, although it was acknowledged and "+
 			"there was no fault", name, marker, v.timeout())

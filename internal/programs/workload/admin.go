@@ -13,7 +13,7 @@ import (
 // if the server is down, or if its previous admin operation is still in progress.
 func (w *Workload) Administer(server int, name string) {
 	w.sim.Require(w.cluster.Program.Admin[name] != nil,
-		"the schedule has the operation %q, but Program.Admin has only %q", name, w.AdminOperations())
+		"the schedule has the operation %q, but the only admin operations are %q", name, w.AdminOperations())
 	cl := w.AdminClient(server)
 	w.sim.Step()
 	if !w.sim.IsUp(server) || cl.inUse.Load() {

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -34,9 +33,8 @@ type ErrorEntry struct {
 var longNumber = regexp.MustCompile(`\d{4,}`)
 
 // record adds the error of a failed request.
-func (l *ErrorLog) record(r request, reply Reply, now time.Duration) {
-	function := cmp.Or(r.Name, r.Function)
-	l.Add(r.Server, function+": "+reply.Error, now)
+func (l *ErrorLog) record(server int, operation string, reply Reply, now time.Duration) {
+	l.Add(server, operation+": "+reply.Error, now)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -129,7 +130,8 @@ func (p *Process) call(cl *clients.Client, r request) Reply {
 	p.complete(r.ID, reply)
 	// IsLeader is polled with a short timeout, so its errors would crowd out the relevant ones in a report.
 	if reply.Error != "" && r.Function != funcIsLeader {
-		p.Errors.record(r, reply, p.sim.Now())
+		operation := cmp.Or(r.Name, p.cluster.Program.NameOf(r.Function))
+		p.Errors.record(r.Server, operation, reply, p.sim.Now())
 	}
 	return reply
 }

@@ -96,7 +96,7 @@ func (e *executor) execute(r request) Reply {
 	conn, err := e.acquire(ctx, key, node)
 	if err != nil {
 		isSilent := errors.Is(err, ErrSilentClient)
-		return Reply{Failed: true, Error: "Connect: " + err.Error(), NotSent: true, Silent: isSilent}
+		return Reply{Failed: true, Error: "connect: " + err.Error(), NotSent: true, Silent: isSilent}
 	}
 
 	reply, err := e.invoke(ctx, conn, r)

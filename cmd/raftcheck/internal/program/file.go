@@ -52,6 +52,33 @@ type file struct {
 // unknownField matches the error of package yaml about a field.
 var unknownField = regexp.MustCompile(`field (\S+) not found in type \S+`)
 
+// wrongType matches the error of package yaml about a value: its tag, its text if it has one, and the Go type.
+var wrongType = regexp.MustCompile("cannot unmarshal (\\S+) (?:(`[^`]*`) )?into (\\S+)")
+
+// describeWrongType rephrases a match of [wrongType] without the Go type. Package yaml only provides the text.
+func describeWrongType(message string) string {
+	match := wrongType.FindStringSubmatch(message)
+	got := cmp.Or(match[2], "a map")
+	if match[1] == "!!seq" {
+		got = "a list"
+	}
+
+	want := "a map"
+	switch goType := match[3]; {
+	case strings.HasPrefix(goType, "[]"):
+		want = "a list"
+	case goType == "time.Duration":
+		want = "a duration such as 5s"
+	case goType == "bool":
+		want = "true or false"
+	case goType == "int", goType == "uint64":
+		want = "a whole number"
+	case goType == "string", goType == "raftiface.FactKind":
+		want = "a string"
+	}
+	return fmt.Sprintf("want %s, got %s", want, got)
+}
+
 // unquoted matches a template that YAML reads as a map.
 var unquoted = regexp.MustCompile(`(?m)^ *[\w./-]+: +\{\{`)
 
@@ -86,9 +113,9 @@ func parse(name string, content []byte) (p programiface.Program, err error) {
 		err = fmt.Errorf("%w\nline %d: put a text that begins with {{ in quotes", err, line)
 	}
 	if err != nil {
-		words := strings.NewReplacer("yaml: unmarshal errors:\n  ", "", "yaml: ", "", "raftiface: ", "",
-			"programiface: ", "")
+		words := strings.NewReplacer("yaml: unmarshal errors:\n  ", "", "yaml: ", "")
 		message := unknownField.ReplaceAllString(words.Replace(err.Error()), "there is no field $1 here")
+		message = wrongType.ReplaceAllStringFunc(message, describeWrongType)
 		return p, fmt.Errorf("%s: %s", name, message)
 	}
 	return p, nil

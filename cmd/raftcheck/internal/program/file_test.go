@@ -1,12 +1,17 @@
 package program
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/yamlname"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
@@ -26,9 +31,9 @@ func TestMistakesHaveTheirLine(t *testing.T) {
 		"":                                   "want the field command",
 		begin:                                "want a client with exactly one of the fields http, cli and command",
 		begin + "size: [3]\n":                "line 3: there is no field size here",
-		begin + "sizes: three\n":             "line 3: .*three",
+		begin + "sizes: three\n":             "line 3: want a list, got `three`",
 		begin + someClient + "sizes: [0]\n":  "line 4: .*0",
-		begin + someClient + "election: 5\n": "line 4: .*5",
+		begin + someClient + "election: 5\n": "line 4: want a duration such as 5s, got `5`",
 		begin + someClient + "leaves: true":  "line 4: leaves needs a client with the operation leave",
 		begin + "env: {A: {{.Host}}}\n":      "line 3: want a text. Put it in quotes",
 		begin + "init: {{.Dir}}/a\n":         "(?s).*line 3: put a text that begins with {{ in quotes",
@@ -46,7 +51,7 @@ func TestMistakesHaveTheirLine(t *testing.T) {
 		begin + http + "    put:\n":                                "line 6: put has no value",
 		begin + http + "    put: PUT http://a\n    delete:\n":      "line 7: delete has no value",
 		begin + someClient + "init:\n":                             "line 4: init has no value",
-		begin + someClient + "sizes: [1]\nreplication-factor: 9\n": "line 5: .*ReplicationFactor is 9, want at most 1",
+		begin + someClient + "sizes: [1]\nreplication-factor: 9\n": "line 5: .*factor is 9, want at most 1",
 		begin + someClient + "---\nsizes: [1]\n":                   "line 4: want one YAML document",
 
 		begin + http + "    put: PUT http://a\n  operations: [get]\n": "line 4: the field operations is only for",
@@ -62,13 +67,31 @@ func TestMistakesHaveTheirLine(t *testing.T) {
 		begin + cli + "    put: a {{.Value}}\nmax-value-size: 200000": "line 6: .*Pass the value in the field stdin",
 
 		begin + someClient + "init: a {{.Settings.b}}": `line 4: .*the field settings does not list "b"`,
-		begin + someClient + "settings: {a: []}":       `line 4: .*no values for "a"`,
+		begin + someClient + "settings: {a: []}":       `line 4: .*"a" has no values`,
 		begin + someClient + "settings: {a-b: [1]}":    `line 4: .*"a-b", want a letter`,
+
+		begin + someClient + "max-value-size: 1":  "line 4: the maximum value size is 1",
+		begin + someClient + "election: -1s":      "line 4: .*negative",
+		begin + someClient + "wall-timeout: -1s":  "line 4: .*negative",
+		begin + someClient + "known: [{fact: a}]": "line 4: known issue 1 needs",
+		begin + someClient + "known: [a]":         "line 4: want a map, got `a`",
 	} {
 		name := fileWith(t, content)
 		_, err := read(name)
 		require.Error(t, err, content)
 		require.Regexp(t, "^"+name+": "+want, err.Error(), content)
+		require.NotRegexp(t, goName, err.Error(), content)
+	}
+}
+
+// goName matches the names that only make sense to the author of a Go test.
+var goName = regexp.MustCompile(`\b(Program|Options|Timing|Connection|Node|time)\.[A-Z]|(raft|program)iface|-raft\.|` +
+	`\b(Get|Put|Connect): |\b(SetUp|GetLocal|IsLeader|CompareAndSet)\b`)
+
+// Messages derive the YAML key from the name of the Go field.
+func TestKeysFollowGoNames(t *testing.T) {
+	for field := range reflect.TypeFor[file]().Fields() {
+		require.Equal(t, cmp.Or(field.Tag.Get("yaml"), strings.ToLower(field.Name)), yamlname.Of(field.Name))
 	}
 }
 

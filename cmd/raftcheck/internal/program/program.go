@@ -71,6 +71,9 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		return cli.NotChecked, err
 	}
 	suite := catalog.Program(setup.Program)
+	for i, sc := range suite.Scenarios {
+		suite.Scenarios[i].Missing = setup.NameOf(sc.Missing)
+	}
 	if assignment := worker.Assigned(); assignment != nil {
 		sc, err := suite.Find(path.Base(assignment.Scenario), assignment.Schedule)
 		if err != nil {

@@ -37,6 +37,7 @@ func TestUserWithoutGo(t *testing.T) {
 		command.Dir, command.Env = store, []string{"PATH=" + bin + ":/usr/bin:/bin", "TMPDIR=" + t.TempDir()}
 		output, _ := command.CombinedOutput()
 		require.Equal(t, exit, command.ProcessState.ExitCode(), "%s", output)
+		require.NotRegexp(t, goName, string(output))
 		return string(output)
 	}
 	const noFaults = "raftcheck program -run NoFaults my.yaml"
@@ -111,6 +112,16 @@ func TestUserWithoutGo(t *testing.T) {
 			output := run(t, cli.NotChecked, file, noFaults)
 			require.Regexp(t, "(?s)"+string(rules.ClientError)+".*"+want, output)
 			require.NotContains(t, output, rules.Harness.Claim())
+		}
+	})
+	t.Run("reports use the names of the file", func(t *testing.T) {
+		file := server + "write-before-read: true\n" +
+			"client: {http: {get: 'GET http://{{.Host}}:1', put: 'PUT http://{{.Host}}:1'}}"
+		output := run(t, cli.Passed, file, `
+			raftcheck program -run 'NoFaults|Upgrade' -o names my.yaml || true
+			cat names/scenarios.txt names/runs.jsonl names/*/report.md names/*/run.json names/*/client.log`)
+		for _, want := range []string{"needs upgrade-from", "write-before-read is set", ": get: "} {
+			require.Contains(t, output, want)
 		}
 	})
 	t.Run("a missing command-line client has no verdict", func(t *testing.T) {
