@@ -37,17 +37,23 @@ type options struct {
 	verbose  bool
 }
 
-const usage = "raftcheck ci [flags] [PACKAGE...]   (packages whose tests call suites.Run; default ./...)\n" +
-	"A pattern for -run may also begin with the name of a Go test, as in TestRaft/election."
+var help = cli.Help{
+	Usage: "raftcheck ci [flags] [PACKAGE...]",
+	About: `Runs the scenarios in the Go tests of the given packages (default ./...) as a CI
+gate. The exit code is 0 for a pass, 1 for a failure, and 2 if something could
+not be checked. A pattern for -run may begin with the name of a Go test, as in
+TestRaft/election.`,
+	Example: "raftcheck ci -for 10m -o results ./...",
+}
 
 func parse(args []string, stdout io.Writer) (o options, err error) {
 	flags := flag.NewFlagSet("ci", flag.ContinueOnError)
 	o.Define(flags)
-	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
-	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results")
+	flags.BoolVar(&o.race, "race", false, "build with the race detector, and fail on any data race")
+	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results directory")
 	flags.StringVar(&o.dir, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
-	flags.BoolVar(&o.verbose, "v", false, "print a line for each scenario")
-	o.packages, err = cli.Parse(flags, args, usage, stdout)
+	flags.BoolVar(&o.verbose, "v", false, cli.VerboseUsage)
+	o.packages, err = cli.Parse(flags, args, help, stdout)
 	if err != nil {
 		return o, err
 	}
@@ -102,6 +108,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int
 		page = filepath.Join(o.dir, results.HTMLName)
 	}
 	exit, err = summarize(stdout, r, page, o.verbose)
+	err = errors.Join(err, r.SaveTable(o.dir))
 	if exit == cli.Passed && err == nil && !o.keepsDir {
 		os.RemoveAll(o.dir)
 	}
@@ -115,9 +122,9 @@ func (o *options) announce(stderr io.Writer, batch results.Batch) {
 		only = ", only -run " + o.Run
 	}
 	if !o.keepsDir {
-		removed = " (removed after a pass, because -o is not set)"
+		removed = " (deleted after a pass; use -o to keep them)"
 	}
-	fmt.Fprintf(stderr, "Running %v%s\nResults: %s%s\n", batch, only, o.dir, removed)
+	fmt.Fprintf(stderr, "Running %v%s. Results: %s%s\n", batch, only, o.dir, removed)
 }
 
 // runAll runs the default seeds of each scenario, and then more seeds if there is time left.
@@ -134,7 +141,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	defer stopProgress()
 	batch := o.batch()
 	patterns := o.packages
-	tested, err := testedPackages(ctx, temp, o.packages, stderr)
+	tested, others, err := testedPackages(ctx, temp, o.packages)
 	if err != nil {
 		return err
 	} else if tested != nil {
@@ -177,6 +184,10 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 		}
 		lines = append(lines, notes...)
 	}
+	if len(others) > 0 {
+		note := "these packages have no scenarios, so run their tests with go test: " + strings.Join(others, ", ")
+		lines = append(lines, results.Line{Note: note})
+	}
 	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
 }
 
@@ -213,11 +224,10 @@ func summarize(stdout io.Writer, r *results.Results, page string, verbose bool) 
 	}
 	if page != "" {
 		err = report.Write(page, r)
-		page = "Page with timelines: " + page
 		if err != nil {
 			page = ""
 		}
 	}
-	unwritten := r.Print(stdout, page)
+	unwritten := r.Print(stdout, results.PrintOptions{Report: page, Verbose: verbose})
 	return cli.Exit(r.Verdict()), errors.Join(err, unwritten, reportToGitHub(stdout, r))
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,8 +39,8 @@ func TestUsage(t *testing.T) {
 	}{
 		{"invalid value", []string{"-seeds=many"}},
 		{"flag provided but not defined", []string{"-no-such-flag"}},
-		{"-for: want a positive time, got -1s", []string{"-for=-1s"}},
-		{"-for and -seeds exclude each other", []string{"-for=1m", "-seeds=3"}},
+		{"-for: want a positive duration, got -1s", []string{"-for=-1s"}},
+		{"-for cannot be combined with -seeds", []string{"-for=1m", "-seeds=3"}},
 		{"want NUMBER/TOTAL, such as 1/4", []string{"-shard=5/4"}},
 		{"want NUMBER/TOTAL, such as 1/4", []string{"-shard=1/4x"}},
 		{"want at least 4 -seeds", []string{"-shard=1/4", "-seeds=3"}},
@@ -166,8 +167,8 @@ func TestGate(t *testing.T) {
 		require.Regexp(t, `own +Commits +\d+ +1 .* passed\n`, r.out)
 		require.Contains(t, r.out, "passed: 2 of 2 scenarios passed\n")
 		require.Regexp(t, `3 runs with seed 1; \d+ faults took effect; .*\n.*Porcupine decided`, r.out)
-		require.NotContains(t, r.out, "timelines:", "the page is deleted with the results")
-		require.Contains(t, r.errors, " (removed after a pass, because -o is not set)\n")
+		require.NotContains(t, r.out, "HTML report", "it is deleted with the results")
+		require.Contains(t, r.errors, " (deleted after a pass; use -o to keep them)\n")
 	})
 	t.Run("fails", func(t *testing.T) {
 		t.Setenv("GATE_TEST", "panics")
@@ -204,15 +205,16 @@ func TestGate(t *testing.T) {
 		for _, pattern := range []string{"Commits", "own/Commits", "TestRaft/Commits"} {
 			r := command(t, Main, "-run", pattern, "-seed=7")
 			require.Equal(t, cli.Passed, r.exit)
-			require.Contains(t, r.out, "1 run with seed 7;")
+			require.Contains(t, r.out, "1 run with seed 7 injected")
+			require.LessOrEqual(t, strings.Count(r.out, "\n")-strings.Count(r.out, "Note: "), 3)
 		}
 		r := command(t, Main, "-run=Commits|Typo")
 		require.Equal(t, cli.NotChecked, r.exit)
-		require.Contains(t, r.out, "-run Typo: no scenario of these was checked")
+		require.Contains(t, r.out, "-run Typo: none of the matching scenarios was checked")
 
 		r = command(t, Main, "-run=TestRaft/Elects|TestRaft/Typo")
 		require.Equal(t, cli.NotChecked, r.exit, r.out)
-		require.Contains(t, r.out, "-run TestRaft/Typo: no scenario of these was checked")
+		require.Contains(t, r.out, "-run TestRaft/Typo: none of the matching scenarios was checked")
 	})
 	t.Run("a package runs nothing", func(t *testing.T) {
 		for _, how := range []string{"exits", "skips"} {

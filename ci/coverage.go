@@ -48,7 +48,7 @@ func (o *options) reportCoverage(temp process.Temp, passed bool) (lines []result
 	profile := filepath.Join(o.dir, results.ProfileName)
 	report := coverage.Report{Dir: countersDir(temp), Profile: profile, Passed: passed}
 	for _, note := range report.Write() {
-		lines = append(lines, results.Line{Note: note})
+		lines = append(lines, results.Line{Note: note, Priority: results.Requested})
 	}
 	return lines
 }

@@ -67,7 +67,7 @@ var (
 // summary returns the results in Markdown.
 func summary(r *results.Results) string {
 	var text strings.Builder
-	_ = r.Print(&text, "") // a builder takes everything
+	_ = r.Print(&text, results.PrintOptions{Verbose: true}) // a builder takes everything
 	return "## raftcheck\n\n" + block(text.String(), maxSummary/2) + "\n"
 }
 

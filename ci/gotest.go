@@ -106,7 +106,7 @@ func (o *options) goTest(
 		lines = append(lines, results.Line{Problem: &p})
 	}
 	for _, name := range tests.skipped {
-		lines = append(lines, results.Line{Note: name + " was skipped. If it has scenarios, these did not run"})
+		lines = append(lines, results.Line{Note: name + " was skipped, so any scenarios in it did not run"})
 	}
 	return results.Append(dir, lines...)
 }

@@ -15,7 +15,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/results"
 )
 
-const reportUsage = "raftcheck report [flags] DIR...   (directories of -o or -raft.artifacts)"
+var reportHelp = cli.Help{
+	Usage: "raftcheck report [flags] DIRECTORY...",
+	About: `Merges the results directories of earlier tests, such as the shards of a CI job,
+into one summary and one HTML report. The exit code is the same as if one
+machine had run everything.`,
+	Example: "raftcheck report results/*",
+}
 
 // Report is the command raftcheck report. It merges the results of several machines. Its exit
 // code is the same as if one machine had run everything.
@@ -26,18 +32,18 @@ func Report(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 
 func merge(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("report", flag.ContinueOnError)
-	page := flags.String("page", results.HTMLName, "write a page for a browser to `FILE`")
-	verbose := flags.Bool("v", false, "print a line for each scenario")
+	page := flags.String("page", results.HTMLName, "write the HTML report to `FILE`")
+	verbose := flags.Bool("v", false, cli.VerboseUsage)
 	serves := flags.Bool("serve", false,
-		"serve the page on this machine, so that you can change runs in their timelines")
-	dirs, err := cli.Parse(flags, args, reportUsage, stdout)
+		"serve the HTML report on localhost, so that you can edit and replay runs from their timelines")
+	dirs, err := cli.Parse(flags, args, reportHelp, stdout)
 	switch {
 	case err != nil:
 		return 0, err
 	case len(dirs) == 0:
-		return cli.NotChecked, fmt.Errorf("want a directory with results\nusage: %s", reportUsage)
+		return cli.NotChecked, fmt.Errorf("want a directory with results\nusage: %s", reportHelp.Usage)
 	case *serves && flags.NFlag() > 1:
-		return cli.NotChecked, errors.New("-serve writes no file and prints no table, so it excludes -page and -v")
+		return cli.NotChecked, errors.New("-serve cannot be combined with -page or -v")
 	}
 	r, err := results.Merge(dirs...)
 	if err != nil {
@@ -58,7 +64,8 @@ func serve(ctx context.Context, r *results.Results, stdin io.Reader, stdout io.W
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(stdout, "To repeat runs, the page runs these commands from the results, with your rights:")
+	fmt.Fprintln(stdout,
+		"To replay runs, the HTML report will execute these commands from the results, with your permissions:")
 	for _, command := range server.Commands() {
 		fmt.Fprintf(stdout, "    %+q\n", command)
 	}
@@ -73,9 +80,9 @@ func serve(ctx context.Context, r *results.Results, stdin io.Reader, stdout io.W
 	case text := <-answer:
 		if text == "y" || text == "yes" {
 			return server.Serve(ctx, func(url string) {
-				fmt.Fprintf(stdout, "\nOpen %s\nCtrl-C ends the server.\n", url)
+				fmt.Fprintf(stdout, "\nOpen %s\nPress Ctrl-C to stop the server.\n", url)
 			})
 		}
 	}
-	return errors.New("not approved. Without -serve, report makes a page that runs nothing")
+	return errors.New("not approved. Without -serve, you get a static HTML report that executes no commands")
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"strings"
@@ -37,38 +36,38 @@ type goPackage struct {
 
 // testedPackages returns the packages whose tests import the suites. The others would refuse the flags -raft.…. It is
 // an error if a pattern has no such package. If the packages have errors, it returns nil, and go test explains them.
-func testedPackages(ctx context.Context, temp process.Temp, patterns []string, stderr io.Writer) ([]string, error) {
+func testedPackages(ctx context.Context, temp process.Temp, patterns []string) (tested, others []string, _ error) {
 	args := append([]string{"list", "-e", "-test", "-json=ImportPath,ForTest,Match,Deps,Incomplete"}, patterns...)
 	output, err := temp.Command(ctx, nil, "go", args...).Output()
 	if err != nil {
-		return nil, nil
+		return nil, nil, nil
 	}
-	var tested, satisfied []string
+	var satisfied []string
 	matches := map[string][]string{} // by package
 	for decoder := json.NewDecoder(bytes.NewReader(output)); decoder.More(); {
 		var p goPackage
 		if err := decoder.Decode(&p); err != nil {
-			return nil, fmt.Errorf("go list: %w", err)
+			return nil, nil, fmt.Errorf("go list: %w", err)
 		}
 		switch name, isTest := strings.CutSuffix(p.ImportPath, ".test"); {
 		case p.Incomplete:
-			return nil, nil
+			return nil, nil, nil
 		case !isTest && p.ForTest == "": // go list prints these before the tests
 			matches[name] = p.Match
 		case isTest && slices.Contains(p.Deps, flagsPackage) && !slices.Contains(entryPoints, name):
 			tested = append(tested, name)
 			satisfied = append(satisfied, matches[name]...)
 		case isTest:
-			fmt.Fprintf(stderr, "ci: %s has no scenarios; run its tests with go test\n", name)
+			others = append(others, name)
 		}
 	}
 	for _, pattern := range patterns {
 		if !slices.ContainsFunc(satisfied, func(match string) bool { return isSamePattern(match, pattern) }) {
-			return nil, fmt.Errorf("want a test that calls suites.Run, RunService, programtest.Run or storage.Test, "+
-				"found none in %s", pattern)
+			return nil, nil, fmt.Errorf("want a test that calls suites.Run, RunService, programtest.Run or "+
+				"storage.Test, found none in %s", pattern)
 		}
 	}
-	return tested, nil
+	return tested, others, nil
 }
 
 // isSamePattern compares patterns of packages. The go command cleans them.

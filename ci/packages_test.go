@@ -1,7 +1,6 @@
 package ci
 
 import (
-	"io"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,7 +12,7 @@ import (
 // A package that is tested but runs no scenario is a gap, so these would make raftcheck ci ./suites/... exit with 2.
 func TestEntryPointsAreNotTested(t *testing.T) {
 	temp := process.Temp{Dir: t.TempDir()}
-	tested, err := testedPackages(t.Context(), temp, []string{"../suites/..."}, io.Discard)
+	tested, _, err := testedPackages(t.Context(), temp, []string{"../suites/..."})
 	require.NoError(t, err)
 	require.Contains(t, tested, project.Module+"/suites/election")
 	for _, name := range []string{"programtest", "statemachine", "storage"} {

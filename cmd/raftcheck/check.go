@@ -16,7 +16,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cli"
 )
 
-const checkUsage = "raftcheck check [flags] HISTORY   (of Jepsen or raftcheck, as EDN or JSON; - for standard input)"
+var checkHelp = cli.Help{
+	Usage: "raftcheck check [flags] HISTORY",
+	About: `Checks whether a client history is linearizable. HISTORY is an EDN or JSON file
+from Jepsen or raftcheck, or - for standard input.`,
+	Example: "raftcheck check -page history.html history.edn",
+}
 
 // check is the command raftcheck check. Its exit code is 2 if the result is unknown.
 func check(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
@@ -27,17 +32,17 @@ func check(ctx context.Context, args []string, stdout, stderr io.Writer) (exit i
 func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("check", flag.ContinueOnError)
 	limit := flags.Duration("timeout", checker.DefaultTime, "give up the search after this `TIME`")
-	page := flags.String("page", "", "write a page for a browser to `FILE`")
-	files, err := cli.Parse(flags, args, checkUsage, stdout)
+	page := flags.String("page", "", "write the HTML report to `FILE`")
+	files, err := cli.Parse(flags, args, checkHelp, stdout)
 	switch {
 	case err != nil:
 		return 0, err
 	case len(files) != 1:
-		return cli.NotChecked, fmt.Errorf("want one history, got %d\nusage: %s", len(files), checkUsage)
+		return cli.NotChecked, fmt.Errorf("want one history, got %d\nusage: %s", len(files), checkHelp.Usage)
 	case *limit <= 0:
-		return cli.NotChecked, fmt.Errorf("-timeout: want a time above 0, got %v", *limit)
+		return cli.NotChecked, fmt.Errorf("-timeout: want a positive duration, got %v", *limit)
 	case isSameFile(*page, files[0]):
-		return cli.NotChecked, fmt.Errorf("-page: the drawing would replace the history %s", files[0])
+		return cli.NotChecked, fmt.Errorf("-page: the HTML report would overwrite the history %s", files[0])
 	}
 	h, err := await(ctx, func() (checker.History, error) { return readHistory(files[0]) })
 	if err != nil {
@@ -45,7 +50,7 @@ func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit in
 	}
 	// The limit of Check covers only Porcupine's long searches. The rest can be slow on a huge history.
 	longest := 2*min(*limit, 1000*time.Hour) + checker.DefaultTime
-	tooSlow := fmt.Errorf("undecided after %v; -timeout gives more time", longest)
+	tooSlow := fmt.Errorf("undecided after %v; try a longer -timeout", longest)
 	ctx, cancel := context.WithTimeoutCause(ctx, longest, tooSlow)
 	defer cancel()
 	r, err := await(ctx, func() (checker.Result, error) { return checker.Check(h, *limit), nil })
@@ -72,7 +77,8 @@ func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit in
 	case r.Verdict == checker.Illegal || len(broken) > 0:
 		return cli.Failed, nil
 	case hasKind(h, checker.Do):
-		return cli.NotChecked, errors.New(`the operations of the kind "do" need the model in the test that made them`)
+		return cli.NotChecked, errors.New(
+			`"do" operations can only be checked with the model in the test that recorded them`)
 	case r.Verdict == checker.Ok:
 		return cli.Passed, nil
 	}
@@ -91,7 +97,7 @@ func validateWatched(h checker.History) error {
 		write := [2]string{in.Key, in.Value}
 		isPut := in.Kind == checker.Put || in.Kind == checker.CompareAndSet
 		if in.Kind == checker.Append || isPut && (in.Value == "" || isWritten[write]) {
-			return fmt.Errorf("a history with watches must write each value once, and has no appends; got #%d %v",
+			return fmt.Errorf("a history with watches must write each value once and contain no appends; got #%d %v",
 				op.ID, in)
 		}
 		isWritten[write] = isWritten[write] || isPut

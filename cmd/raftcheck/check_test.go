@@ -55,14 +55,14 @@ func TestCheck(t *testing.T) {
 		{file(watch("1")), cli.Passed, "linearizable"},
 		{file(watch("2")), cli.Failed, "Watch Start violated: a watch from position 2"},
 		{file(watch("1") + operation(4, write, "")), cli.NotChecked, "must write each value once"},
-		{file(operation(1, write, "") + operation(2, `"kind":"do"`, "")), cli.NotChecked, "need the model"},
+		{file(operation(1, write, "") + operation(2, `"kind":"do"`, "")), cli.NotChecked, "with the model"},
 		{file(call), cli.NotChecked, "none of 1 operations has a result"},
 		{file(""), cli.NotChecked, "none of 0 operations has a result"},
 		{file("{:process :nemesis, :type :info}"), cli.NotChecked, "none of 0 operations has a result"},
 		{[]string{noHistory}, cli.NotChecked, noHistory + ": line 1: "},
 		{[]string{"missing.edn"}, cli.NotChecked, "open missing.edn"},
-		{[]string{"-timeout", "0", jsonl}, cli.NotChecked, "-timeout: want a time above 0, got 0s"},
-		{[]string{"-page", jsonl, jsonl}, cli.NotChecked, "the drawing would replace the history"},
+		{[]string{"-timeout", "0", jsonl}, cli.NotChecked, "-timeout: want a positive duration, got 0s"},
+		{[]string{"-page", jsonl, jsonl}, cli.NotChecked, "the HTML report would overwrite the history"},
 		{nil, cli.NotChecked, "want one history, got 0"},
 	} {
 		var out bytes.Buffer

@@ -32,15 +32,15 @@ type subcommand struct {
 }
 
 var subcommands = []subcommand{
-	{"lab", "test the Raft and the servers of a 6.824 or 6.5840 lab", "~/6.5840/src", lab.Main},
-	{"program", "test a whole, unmodified program in any language", "raftcheck.yaml", program.Main},
-	{"run", "test a Raft in any language", "-- python3 node.py", run.Main},
-	{"ci", "run the tests of an implementation in Go with as many seeds as fit into a time",
+	{"lab", "test your solution to the MIT 6.824 or 6.5840 labs", "~/6.5840/src", lab.Main},
+	{"program", "test an unmodified server, written in any language", "raftcheck.yaml", program.Main},
+	{"run", "test a Raft in any language, through its standard input and output", "-- python3 node.py", run.Main},
+	{"ci", "run the scenarios in your Go tests as a CI gate",
 		"-for 10m ./...", ci.Main},
-	{"replay", "run a saved failure again, and confirm a fix", "results/chaos-Swarm-seed7", replay.Main},
-	{"report", "make one table and one page of the results of several machines", "results/*", ci.Report},
-	{"check", "say whether a client history of Jepsen or raftcheck is linearizable", "history.edn", check},
-	{"exact", "let go test repeat each run exactly, and let time pass while code waits for a sync.Mutex",
+	{"replay", "reproduce a saved failure, debug it, or confirm a fix", "results/chaos-Swarm-seed7", replay.Main},
+	{"report", "merge results into one summary and HTML report", "results/*", ci.Report},
+	{"check", "check a client history from Jepsen or raftcheck for linearizability", "history.edn", check},
+	{"exact", "run go test with a deterministic Go runtime",
 		"-- go test .", exact.Main},
 }
 
@@ -69,15 +69,17 @@ func dispatch(ctx context.Context, args []string, stdout, stderr io.Writer) (exi
 		help(stdout)
 		return cli.Passed
 	}
-	fmt.Fprintf(stderr, "raftcheck: there is no subcommand %q\n\n", args[0])
+	fmt.Fprintf(stderr, "raftcheck: unknown subcommand %q\n\n", args[0])
 	help(stderr)
 	return cli.NotChecked
 }
 
 func help(w io.Writer) {
-	fmt.Fprintln(w, "raftcheck tests implementations of Raft.")
+	fmt.Fprintln(w, "raftcheck tests Raft implementations and replicated servers by injecting faults in a "+
+		"deterministic simulation.")
 	for _, s := range subcommands {
 		fmt.Fprintf(w, "\n%s: %s\n    raftcheck %s %s\n", s.name, s.does, s.name, s.example)
 	}
-	fmt.Fprintln(w, "\nThe flag -h after a subcommand lists its flags. \"raftcheck version\" prints the version.")
+	fmt.Fprintln(w,
+		"\nRun \"raftcheck help SUBCOMMAND\" for details and flags, or \"raftcheck version\" for the version.")
 }

@@ -21,7 +21,7 @@ func TestHelp(t *testing.T) {
 		{nil, cli.NotChecked, ""},
 		{[]string{"help"}, cli.Passed, ""},
 		{[]string{"-h"}, cli.Passed, ""},
-		{[]string{"judge"}, cli.NotChecked, "raftcheck: there is no subcommand \"judge\"\n"},
+		{[]string{"judge"}, cli.NotChecked, "raftcheck: unknown subcommand \"judge\"\n"},
 		{[]string{"lab", "-h"}, cli.Passed, "usage: raftcheck lab "},
 		{[]string{"run", "-h"}, cli.Passed, "usage: raftcheck run "},
 	} {
@@ -54,8 +54,12 @@ func TestEachFlagHasOneMeaning(t *testing.T) {
 	for _, s := range subcommands {
 		var help strings.Builder
 		require.Equal(t, cli.Passed, dispatch(t.Context(), []string{"help", s.name}, &help, io.Discard))
+		require.Regexp(t, `(?s)^usage: .*\.\n\nExample:\n +raftcheck `+s.name, help.String())
 		for _, m := range flagHelp.FindAllStringSubmatch(help.String(), -1) {
 			name, meaning := m[1], m[2]+": "+m[3]
+			if name == "for" && s.name == "replay" { // It runs variations instead of seeds.
+				continue
+			}
 			if earlier, ok := meanings[name]; ok && name != "v" { // each prints more of its own
 				require.Equal(t, earlier, meaning, "-%s of %s", name, s.name)
 				shared++

@@ -43,19 +43,39 @@ func Finish(name string, exit int, err error, stderr io.Writer) int {
 	return exit
 }
 
+// VerboseUsage describes the flag -v.
+const VerboseUsage = "print a line for each scenario, all notes, and the details of what was checked"
+
+// Help is the documentation of a subcommand, without its flags.
+type Help struct {
+	Usage   string // the syntax, on one line
+	About   string // what the subcommand does, wrapped for a terminal
+	Example string // a command line
+}
+
+// print writes the help and the flags.
+func (h Help) print(w io.Writer, flags *flag.FlagSet) {
+	fmt.Fprintf(w, "usage: %s\n\n%s\n\nExample:\n    %s\n", h.Usage, h.About, h.Example)
+
+	var list strings.Builder
+	flags.SetOutput(&list)
+	flags.PrintDefaults()
+	if list.Len() > 0 {
+		fmt.Fprintf(w, "\nFlags:\n%s", &list)
+	}
+}
+
 // Parse parses arguments. Flags may also follow other arguments, which it returns.
-// With -h it prints the usage and the flags to stdout, and returns [flag.ErrHelp].
-func Parse(flags *flag.FlagSet, args []string, usage string, stdout io.Writer) (rest []string, err error) {
+// With -h it prints the help and the flags to stdout, and returns [flag.ErrHelp].
+func Parse(flags *flag.FlagSet, args []string, help Help, stdout io.Writer) (rest []string, err error) {
 	flags.SetOutput(io.Discard) // the caller prints the error
 	flags.Usage = func() {}
 	for {
 		if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
-			fmt.Fprintf(stdout, "usage: %s\n\n", usage)
-			flags.SetOutput(stdout)
-			flags.PrintDefaults()
+			help.print(stdout, flags)
 			return nil, err
 		} else if err != nil {
-			return nil, fmt.Errorf("%w\nusage: %s\n-h lists the flags", err, usage)
+			return nil, fmt.Errorf("%w\nusage: %s\nUse -h to list the flags", err, help.Usage)
 		}
 		if flags.NArg() == 0 {
 			return rest, nil
@@ -67,20 +87,20 @@ func Parse(flags *flag.FlagSet, args []string, usage string, stdout io.Writer) (
 }
 
 // ParseCommand parses flags and returns the command that follows them after "--".
-func ParseCommand(flags *flag.FlagSet, args []string, usage string, stdout io.Writer) (command []string, err error) {
+func ParseCommand(flags *flag.FlagSet, args []string, help Help, stdout io.Writer) (command []string, err error) {
 	if i := slices.Index(args, "--"); i >= 0 {
 		args, command = args[:i], args[i+1:]
 	}
-	rest, err := Parse(flags, args, usage, stdout)
+	rest, err := Parse(flags, args, help, stdout)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		return nil, err
 	case len(command) == 0: // without --, flags of the command can be the cause of err
-		return nil, fmt.Errorf("want a command after --\nusage: %s", usage)
+		return nil, fmt.Errorf("want a command after --\nusage: %s", help.Usage)
 	case err != nil:
 		return nil, err
 	case len(rest) > 0:
-		return nil, fmt.Errorf("unexpected arguments before --: %s\nusage: %s", strings.Join(rest, " "), usage)
+		return nil, fmt.Errorf("unexpected arguments before --: %s\nusage: %s", strings.Join(rest, " "), help.Usage)
 	}
 	return command, nil
 }

@@ -98,7 +98,8 @@ func selectsTest(pattern, test string) bool {
 func wasChecked(run results.Run) bool { return run.IsEvidence() || run.Failure != nil }
 
 func uncheckedLine(pattern string) results.Line {
-	return results.Line{Problem: &results.Problem{Where: "-run " + pattern, Text: "no scenario of these was checked"}}
+	return results.Line{Problem: &results.Problem{Where: "-run " + pattern, Text: "none of the matching scenarios " +
+		"was checked"}}
 }
 
 // selects reports whether the alternative selects a scenario, given the full names of all scenarios.

@@ -35,8 +35,8 @@ func (s *Selection) Define(flags *flag.FlagSet) {
 		"run only the scenarios that match `PATTERN`: election/, ReElection or election/ReElection")
 	flags.Uint64Var(&s.Seed, "seed", 1, "run only seed `N`, or start there if -seeds or -for is set")
 	flags.Uint64Var(&s.Seeds, "seeds", 0, "run each scenario with `N` seeds; 0 means the scenario's default number")
-	flags.DurationVar(&s.For, "for", 0, ForUsage)
-	flags.Var(&s.Shard, "shard", "run `PART` 1/4 of the seeds, the first of four machines")
+	flags.DurationVar(&s.For, "for", 0, s.forUsage())
+	flags.Var(&s.Shard, "shard", "run only one `SHARD` of the seeds, such as 1/4 on the first of four machines")
 }
 
 // IsSet reports whether the command line has the flag with a name.
@@ -62,14 +62,14 @@ func (s *Selection) Resolve() error {
 	}
 	switch {
 	case s.For < 0:
-		return fmt.Errorf("-for: want a positive time, got %v", s.For)
+		return fmt.Errorf("-for: want a positive duration, got %v", s.For)
 	case s.For > 0 && s.Seeds > 0:
-		return errors.New("-for and -seeds exclude each other: either the time or the number of seeds is given")
+		return errors.New("-for cannot be combined with -seeds: give either a duration or a number of seeds")
 	case s.For == 0 && s.Seeds < s.Shard.Of:
 		return fmt.Errorf("-shard=%v: want at least %d -seeds, one for each machine, or -for; got %d",
 			&s.Shard, s.Shard.Of, s.Seeds)
 	case s.Seed > math.MaxUint64-reserved:
-		return fmt.Errorf("-seeds: want seeds below 2^64; got %d from %d on", reserved, s.Seed)
+		return fmt.Errorf("-seeds: want seeds below 2^64; got %d starting at %d", reserved, s.Seed)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (s *Selection) RunMore(dir string, spent time.Duration, w io.Writer, run fu
 	}
 	if left < 0 {
 		note := fmt.Sprintf("the default seeds took %v, longer than -for %v", spent.Round(time.Second), s.For)
-		return results.Append(dir, results.Line{Note: note})
+		return results.Append(dir, results.Line{Note: note, Priority: results.Advisory})
 	}
 
 	r, err := results.Read(dir)
@@ -102,9 +102,16 @@ func (s *Selection) RunMore(dir string, spent time.Duration, w io.Writer, run fu
 	if each == 0 {
 		return nil
 	}
-	terminal.Println(w, fmt.Sprintf("Passed so far. More seeds run for %v (-for).", left.Round(time.Second)))
+	terminal.Println(w, fmt.Sprintf("Passed so far. Trying more seeds for %v (set with -for).",
+		left.Round(time.Second)))
 	return run(each)
 }
 
-// ForUsage describes the flag -for of all subcommands.
-const ForUsage = "the `TIME` for further runs: more seeds after the default ones have passed, or variations of a replay"
+// forUsage describes the flag -for.
+func (s *Selection) forUsage() string {
+	const usage = "if the default seeds pass, keep trying new ones until this `TIME` is up, such as 10m"
+	if s.Extra > 0 {
+		return fmt.Sprintf("%s (default %v after the default seeds)", usage, s.Extra)
+	}
+	return usage
+}

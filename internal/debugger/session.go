@@ -146,7 +146,7 @@ func (s *Session) printIntroduction(t target) {
 	} else {
 		fmt.Fprintf(s.Stdout, "Server %d is stopped at %.6fs.\n", s.Node, t.At.Seconds())
 	}
-	fmt.Fprintln(s.Stdout, `The cluster waits for you. Type "break FILE:LINE", then "continue".`)
+	fmt.Fprintln(s.Stdout, `The cluster is paused. Type "break FILE:LINE", then "continue".`)
 }
 
 // release lets the run continue even if the debugger never attached. Errors mean that nothing waits.

@@ -32,5 +32,5 @@ func TestInterruptWhileShrinking(t *testing.T) {
 	}
 	_, divergence := s.replay(ctx, s.alone(failed), true)
 	require.Empty(t, divergence)
-	require.Equal(t, []string{"repeating seed 7", "shrinking seed 7"}, shown)
+	require.Equal(t, []string{"replaying seed 7", "shrinking seed 7"}, shown)
 }

@@ -101,7 +101,7 @@ func (a *audit) add(r results.Run) {
 	doubt := ""
 	switch {
 	case r.IsInconclusive() && a.failure.Before.Unchecked == 0:
-		doubt = fmt.Sprintf("variations now end with %s, which is no verdict", r.Failure.Property)
+		doubt = fmt.Sprintf("variations now end with %s, so they have no verdict", r.Failure.Property)
 	case r.IsExcused():
 		k, ok := r.Failure.Excuse(a.known, r.Name(), r.Seed)
 		if ok && !slices.Contains(a.failure.Conditions.Known, hashOfIssue(k)) {

@@ -131,7 +131,7 @@ func (d *Driver) Skipped(t Task) *results.Skipped {
 }
 
 // ErrSeeds is returned by [Driver.Run] if the user edits a run ([worker.Options.Change]) but selects several seeds.
-var ErrSeeds = errors.New("changes name events of one run")
+var ErrSeeds = errors.New("changes apply to a single run")
 
 // Run runs a scenario with all its seeds, and reports the results. It returns an error if seeds are missing, for
 // example because ctx has ended.

@@ -22,7 +22,7 @@ type exit struct {
 }
 
 // errSilent is the reason for killing a worker that has stopped sending answers and keep-alives.
-var errSilent = errors.New("the process of the run sent no sign of activity")
+var errSilent = errors.New("the worker process showed no activity")
 
 // crashLine matches the start of the message with which the Go runtime ends a process.
 var crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: )`)

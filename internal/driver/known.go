@@ -88,7 +88,7 @@ func (s *task) expectedIssues(first, seeds uint64) []raftiface.KnownIssue {
 func (s *task) noteUnseen(k raftiface.KnownIssue) {
 	note := fmt.Sprintf("%s did not show its known issue (%s: %s). If the bug is fixed, delete the entry.",
 		s.Name(), k.Property, k.Reason)
-	s.reporter.Report(results.Line{Note: note}, "")
+	s.reporter.Report(results.Line{Note: note, Priority: results.Advisory}, "")
 }
 
 // declaration returns a known issue that would excuse a failed run, ready to paste, or "" if there is none.

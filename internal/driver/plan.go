@@ -93,7 +93,8 @@ func (p *Plan) checkSeeds(first, seeds uint64) error {
 	}
 	asksForOthers := p.Seeds > seeds || p.IsSeedGiven && p.First != first
 	if p.Schedule != "" && asksForOthers {
-		return fmt.Errorf("the schedule %s runs once, with its own seed %d, but the flags ask for %d from seed %d on",
+		return fmt.Errorf(
+			"the schedule %s runs once, with its own seed %d, but the flags ask for %d starting at seed %d",
 			p.Schedule, first, max(1, p.Seeds), p.First)
 	}
 	return nil

@@ -102,8 +102,8 @@ func newPolicy(runsAll bool) *policy {
 // These are the reasons to leave out runs. They follow the word "because".
 var (
 	errAllAlike   = fmt.Errorf("the first %d runs all failed in the same way", sameFailures)
-	errRepeats    = errors.New("the last failures only repeated these causes")
-	errBrokenRaft = errors.New("they need the Raft, which fails in more than a quarter of its scenarios")
+	errRepeats    = errors.New("the latest failures had no new causes")
+	errBrokenRaft = errors.New("they depend on the Raft, which fails more than a quarter of its scenarios")
 )
 
 // add records a run, and reports whether it has failed for a new cause. It may cancel p.stopped.

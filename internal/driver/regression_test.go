@@ -29,7 +29,7 @@ func driveRegression(t *testing.T, failure *rules.Failure) (_ *results.Results, 
 
 	all := results.Of(*reported...)
 	var text strings.Builder
-	require.NoError(t, all.Print(&text, ""))
+	require.NoError(t, all.Print(&text, results.PrintOptions{Verbose: true}))
 	return all, text.String(), *commands
 }
 

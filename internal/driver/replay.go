@@ -38,8 +38,8 @@ func (s *task) replay(ctx context.Context, failed run, shrinks bool) (run, strin
 			third, err = s.rerun(ctx, failed, noShrinking)
 			if err == nil && isSame(third, failed.Answer) {
 				failed.Answer = third
-				return failed, "only after the earlier runs of its process, which keeps data between runs. " +
-					"The replay command includes the earlier runs"
+				return failed, "only after the earlier runs in the same process, " +
+					"so some state survives between runs. The replay command includes the earlier runs"
 			}
 		}
 	}

@@ -94,7 +94,7 @@ func TestSeedMustMeanTheSame(t *testing.T) {
 	f.Conditions.Version = "v0.0.1"
 	require.Empty(t, s.newAudit(f, r).result(), "the schedule is the same")
 	s.impl.Sizes = []int{3}
-	require.Contains(t, fmt.Sprint(s.newAudit(f, r).result()), "another schedule")
+	require.Contains(t, fmt.Sprint(s.newAudit(f, r).result()), "a different schedule")
 }
 
 func TestWarningsCountAsPasses(t *testing.T) {

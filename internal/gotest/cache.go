@@ -14,7 +14,7 @@ import (
 // which is gone by the next one. The path leads through the package's directory, so that the cache watches it.
 func DisableTestCache() error {
 	if err := statTestLog(); err != nil {
-		return fmt.Errorf("want -count=1, because go test could repeat an outdated result from its cache: %w", err)
+		return fmt.Errorf("want -count=1, because go test could reuse an outdated result from its cache: %w", err)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func ReportServerCoverage(t *testing.T, program, dir string) {
 		if gateDir == "" {
 			continue
 		}
-		if err := results.Append(flags.artifacts, results.Line{Note: note}); err != nil {
+		if err := results.Append(flags.artifacts, results.Line{Note: note, Priority: results.Requested}); err != nil {
 			t.Errorf("-raft.artifacts: %v", err)
 		}
 	}
@@ -42,7 +42,7 @@ func serverCoverage(dir, gateDir string, passed bool) (notes []string, err error
 	if gateDir != "" {
 		files, err := coverage.Copy(gateDir, dir)
 		if err == nil && files == 0 && flags.each == 0 { // There may be no time for further seeds.
-			err = errors.New("none has left any counters")
+			err = errors.New("no server wrote any counters")
 		}
 		return nil, err
 	}

@@ -75,6 +75,6 @@ func (e ExpectedFailure) trySeeds(t *testing.T, w worker.Worker) {
 			return
 		}
 	}
-	t.Errorf("want a violation of %s in %s within %d seeds from %d on, but no run showed one",
+	t.Errorf("want a violation of %s in %s within %d seeds starting at %d, but no run showed one",
 		e.Property, w.Name(), e.Seeds, flags.seed)
 }

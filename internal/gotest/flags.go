@@ -42,13 +42,13 @@ func defineFlags(set *flag.FlagSet) *flagValues {
 	set.Uint64Var(&f.seed, FlagPrefix+"seed", 1, "run only this seed, or start there if -raft.seeds is set")
 	set.IntVar(&f.seeds, FlagPrefix+"seeds", 1, "number of seeds to run each scenario with; 0 means its default")
 	set.DurationVar(&f.each, FlagPrefix+"each", 0,
-		"run the seeds after the default ones: each scenario for this time, and the random ones longer")
+		"run the seeds that follow the default ones, for this long per scenario (longer for random scenarios)")
 	set.StringVar(&f.artifacts, FlagPrefix+"artifacts", "",
 		"directory for runs.jsonl and the reports of failing runs (default: reports go to a new temporary directory)")
 	set.BoolVar(&f.isolate, FlagPrefix+"isolate", false,
 		"run each scenario in a process of its own, so that a panic or an exit fails that scenario only")
-	set.IntVar(&f.procs, FlagPrefix+"procs", 0, "number of processes that share the seeds of a scenario; "+
-		"1 runs all in this process (default: one per processor, from four seeds on)")
+	set.IntVar(&f.procs, FlagPrefix+"procs", 0, "number of processes that share a scenario's seeds; "+
+		"1 runs them all in this process (default: one per CPU, if there are at least four seeds)")
 	return f
 }
 
@@ -58,14 +58,15 @@ func (f *flagValues) plan() (driver.Plan, error) {
 	// The last seed must not overflow. With -raft.seeds=0, leave room for any scenario's default number.
 	const maxDefaultSeeds = math.MaxInt16
 	if f.seeds < 0 || f.seed > math.MaxUint64-uint64(cmp.Or(f.seeds, maxDefaultSeeds)) {
-		return driver.Plan{}, fmt.Errorf("-raft.seeds: want at least 0, and seeds below 2^64; got %d from %d on",
+		return driver.Plan{}, fmt.Errorf("-raft.seeds: want at least 0, and seeds below 2^64; got %d starting at %d",
 			f.seeds, f.seed)
 	}
 	if f.each < 0 {
-		return driver.Plan{}, fmt.Errorf("-raft.each: want a positive time, got %v", f.each)
+		return driver.Plan{}, fmt.Errorf("-raft.each: want a positive duration, got %v", f.each)
 	}
 	if f.each > 0 && f.Schedule != "" {
-		return driver.Plan{}, errors.New("-raft.each and -raft.schedule exclude each other: a schedule has one seed")
+		return driver.Plan{}, errors.New(
+			"-raft.each cannot be combined with -raft.schedule, because a schedule has one seed")
 	}
 
 	request, err := saved.Requested()
@@ -92,7 +93,7 @@ func (f *flagValues) plan() (driver.Plan, error) {
 		plan.Processes = 1
 	}
 	if !bubble.IsExact() {
-		plan.DeterminismAdvice = "to let each seed repeat: " + exactPrefix() + "go test " + testedPackage()
+		plan.DeterminismAdvice = "to make runs reproducible: " + exactPrefix() + "go test " + testedPackage()
 	}
 	return plan, f.Validate(FlagPrefix)
 }

@@ -89,7 +89,7 @@ func TestFailureAfterEarlierRuns(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			out, passed := runTests(t, c.scenarios, append(strings.Fields(c.flags), "-raft.artifacts="+t.TempDir())...)
 			require.False(t, passed)
-			require.Contains(t, out, "replayed:  only after the earlier runs of its process")
+			require.Contains(t, out, "replayed:  only after the earlier runs in the same process")
 			require.Regexp(t, `(?s)same run as the saved one.*STILL FAILS`, runReplay(t, out))
 		})
 	}
@@ -100,7 +100,7 @@ func TestFailureThatDoesNotReplay(t *testing.T) {
 	require.False(t, passed)
 	require.Regexp(t, `replayed:  not replayed: first difference at event \d+\n`+
 		`\s+first run:   0\.\d{6}s  halt     1\n\s+second run:  0\.\d{6}s  halt     2\n`+
-		`\s+to let each seed repeat: go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- `+
+		`\s+to make runs reproducible: go run github.com/raftcheck/raftcheck/cmd/raftcheck exact -- `+
 		`go test github.com/raftcheck/raftcheck/internal/gotest\n`, out)
 
 	out, _ = runTests(t, "OtherTrace", "-child.resultsonly", "-raft.artifacts="+t.TempDir())

@@ -29,7 +29,7 @@ func TestReport(t *testing.T) {
             two is 3
           last faults:
                T  crash [2]
-          messages:  16 of 16 could be read, all valid
+          messages:  16 of 16 decoded, all valid
           class:     safety
           scenario:  Two is two. (§0)
           replay:    ` + replay + `
@@ -86,7 +86,7 @@ func TestReport(t *testing.T) {
 func TestFailureWithoutArtifactsHasResults(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	out, _ := runTests(t, "(Passes|Fails)")
-	page := regexp.MustCompile(`Page with timelines: .* report -page \S+ (\S+)\n`).FindStringSubmatch(out)
+	page := regexp.MustCompile(`HTML report: .* report -page \S+ (\S+)\n`).FindStringSubmatch(out)
 	require.NotNil(t, page, out)
 	r, err := results.Read(page[1])
 	require.NoError(t, err)

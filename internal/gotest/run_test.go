@@ -226,10 +226,10 @@ func TestRunPasses(t *testing.T) {
 func TestSummaryOfGoTest(t *testing.T) {
 	out, passed := runTests(t, "(Passes|Needs|KnownFails)", "-raft.seeds=2", "-raft.artifacts="+t.TempDir())
 	require.True(t, passed)
-	require.Regexp(t, `\n4 runs with seeds 1 to 2; \d+ faults took effect; .* all message rules were on\n`+
+	require.Regexp(t, `\n4 runs with seeds 1 to 2; \d+ faults took effect; .* all protocol invariants were checked\n`+
 		`.* Porcupine decided [1-9]\d* of \d+ histories\n`+
-		`passed: 1 of 2 scenarios passed, 1 with failures that do not count, `+
-		`1 skipped \(no PreVote, ReadIndex\); 2 of 4 runs excused by known issues\n`, out)
+		`passed: 1 of 2 scenarios passed, 1 with only excused failures, `+
+		`1 skipped \(missing: PreVote, ReadIndex\); 2 of 4 runs excused by known issues\n`, out)
 
 	out, passed = runTests(t, "Passes", "-raft.seeds=-1")
 	require.False(t, passed)
@@ -299,7 +299,7 @@ func TestOnlyEfficientImplementationsFailForCosts(t *testing.T) {
 
 		out, passed = runTests(t, "Costs", append(flags, "-child.wasteful")...)
 		require.True(t, passed)
-		require.Contains(t, out, "does not count: high costs")
+		require.Contains(t, out, "does not count: performance warning")
 		require.Contains(t, out, "pounds: 3, want at most 2")
 
 		_, passed = runTests(t, "Fails", append(flags, "-child.wasteful")...)
@@ -353,7 +353,7 @@ func TestEarlyStop(t *testing.T) {
 func TestIgnoreFlag(t *testing.T) {
 	out, passed := runTests(t, "Passes", "-raft.ignore=One Vote,Vote")
 	require.False(t, passed)
-	require.Contains(t, out, `-raft.ignore: want message rules such as "One Vote", got "Vote"`)
+	require.Contains(t, out, `-raft.ignore: want protocol invariants such as "One Vote", got "Vote"`)
 }
 
 func read(t *testing.T, dir, name string) string {

@@ -231,6 +231,12 @@ func (s *driverSession) End(t *testing.T) {
 			schedule.FileScenario, t.Name())})
 	}
 
+	isUndecoded := func(line results.Line) bool { return line.Run != nil && len(line.Run.Unreadable) > 0 }
+	if slices.ContainsFunc(s.lines, isUndecoded) { // Only a Go test has this option.
+		const advice = "Options.Translate lets raftcheck decode messages without changes to their types"
+		s.record(t, results.Line{Note: advice, Priority: results.Advisory})
+	}
+
 	all := results.Of(s.lines...)
 	if len(all.Runs) == 0 && len(all.Problems) == 0 {
 		if flags.maySelectNothing() {
@@ -264,15 +270,15 @@ func (s *driverSession) print(t *testing.T, all *results.Results) {
 	// go test shows standard output even without -v, if it tests the current directory. But it lists the failed
 	// subtests after that, and the causes belong at the end.
 	var w io.Writer = os.Stdout
-	page := ""
+	options := results.PrintOptions{Verbose: testing.Verbose()}
 	if len(all.Groups()) > 0 {
 		w = t.Output()
 		fmt.Fprintln(w)
 		if s.artifacts != "" {
-			page = "Page with timelines: " + reportCommand(s.artifacts)
+			options.Report = reportCommand(s.artifacts)
 		}
 	}
-	_ = all.Print(w, page) // The test has only this output.
+	_ = all.Print(w, options) // The test has only this output.
 }
 
 // record keeps a line for the summary, and adds it to runs.jsonl if there is one.

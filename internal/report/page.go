@@ -124,9 +124,8 @@ func (p *page) addTimelines(r *results.Results) error {
 			size += len(run)
 			if size > maxSize && i > 0 {
 				p.Notes = append(p.Notes, fmt.Sprintf(
-					"%d of %d runs have no timeline here, so that this page stays small. "+
-						"Make a page of fewer scenarios to see them. "+
-						"Their reports are in %s and the directories beside it",
+					"%d of %d runs have no timeline here, to keep the HTML report small. "+
+						"Run fewer scenarios to see them, or read their reports in %s and the directories next to it",
 					len(reports)-i, len(reports), filepath.Dir(report)))
 				return nil
 			}

@@ -49,7 +49,8 @@ func pageOf(t *testing.T, r results.Results, files ...runfile.File) string {
 
 // hostilePage returns a page in which every text is hostile.
 func hostilePage(t *testing.T) string {
-	return pageOf(t, results.Results{Notes: []string{hostile}, Skipped: []results.Skipped{{Reason: hostile}},
+	return pageOf(t, results.Results{Notes: []results.Note{{Text: hostile}},
+		Skipped: []results.Skipped{{Reason: hostile}},
 		Origins: []results.Origin{{Command: hostile}}},
 		runfile.File{Suite: hostile, Scenario: hostile, Claim: hostile, Replay: hostile,
 			Events: []runfile.Event{{Kind: trace.Sent, Text: hostile}}})

@@ -210,7 +210,7 @@ func (r *replay) failure() error {
 	<-r.running.Done()
 	r.kill()
 	return fmt.Errorf("the replay command ended without a run. "+
-		"It must work in the directory of raftcheck report:\n%s\n%s", r.command, r.output.LastLines())
+		"It must work in the directory where you started raftcheck report:\n%s\n%s", r.command, r.output.LastLines())
 }
 
 // stop kills the command and waits for it. r may be nil.

@@ -29,27 +29,52 @@ const (
 
 const debugHint = `To stop in a debugger just before a failure, add -debug after "replay" in its command.`
 
+// PrintOptions configure [Results.Print].
+type PrintOptions struct {
+	// Report is the path of the HTML report, a command that creates it, or "".
+	Report string
+	// Verbose prints all notes in full, and all the evidence for a pass.
+	Verbose bool
+}
+
 // Print writes the last lines of every command: the causes of failures, the notes, and the verdict. Without a failure,
-// it writes the evidence. page, if not "", is a line that points to the HTML report.
-func (r *Results) Print(w io.Writer, page string) error {
+// it also says how much was tested.
+func (r *Results) Print(w io.Writer, o PrintOptions) error {
 	var text strings.Builder
 	groups := r.Groups()
 	writeCauses(&text, groups)
 	if slices.ContainsFunc(groups, func(g Group) bool { return g.Runs[0].CanDebug }) {
 		fmt.Fprintln(&text, debugHint)
 	}
-	if page != "" {
-		fmt.Fprintln(&text, page)
-	}
-	if r.Verdict() == Failed {
-		r.writeNotes(&text, maxNotes)
+
+	switch verdict := r.Verdict(); {
+	case verdict == Failed:
+		noteLines := maxNotes
+		if o.Verbose {
+			noteLines = math.MaxInt
+		}
+		writeReportLine(&text, o.Report)
+		r.writeNotes(&text, noteLines)
 		r.writeFailedRegressions(&text)
 		fmt.Fprintln(&text, r.failedLine(len(groups)))
-	} else {
+	case o.Verbose:
+		writeReportLine(&text, o.Report)
 		r.WriteSummary(&text)
+	case verdict == NotChecked: // The notes often explain the gaps, so none is left out.
+		writeReportLine(&text, o.Report)
+		r.writeNotes(&text, math.MaxInt)
+		r.writeVerdict(&text)
+	default:
+		r.writePass(&text, o.Report)
 	}
 	_, err := io.WriteString(w, terminal.Printable(text.String()))
 	return err
+}
+
+func writeReportLine(w io.Writer, report string) {
+	if report != "" {
+		fmt.Fprintln(w, "HTML report:", report)
+	}
 }
 
 // WriteSummary writes all notes, the gaps and the evidence.
@@ -62,7 +87,8 @@ func (r *Results) WriteSummary(w io.Writer) {
 func (r *Results) writeNotes(w io.Writer, maxLines int) {
 	notes := r.AllNotes()
 	if len(notes) > maxLines {
-		notes = append(notes[:maxLines-1], fmt.Sprintf("the page has %d more notes", len(notes)-maxLines+1))
+		more := fmt.Sprintf("add -v or open the HTML report for %d more notes", len(notes)-maxLines+1)
+		notes = append(notes[:maxLines-1], more)
 	}
 	for _, note := range notes {
 		fmt.Fprintf(w, "Note: %s\n", note)
@@ -228,5 +254,5 @@ func describeShrunkReport(report string) string {
 	if _, err := os.Stat(filepath.Join(filepath.Dir(report), smaller)); err != nil {
 		return ""
 	}
-	return fmt.Sprintf(" (%s beside it has fewer faults)", smaller)
+	return fmt.Sprintf(" (see %s for a run with fewer faults)", smaller)
 }

@@ -36,7 +36,7 @@ func summaryOf(t *testing.T, causes int) string {
 	r, err := Read(dir)
 	require.NoError(t, err)
 	var text strings.Builder
-	require.NoError(t, r.Print(&text, "the page"))
+	require.NoError(t, r.Print(&text, PrintOptions{Report: "report.html"}))
 	return text.String()
 }
 
@@ -46,11 +46,11 @@ func TestSummaryFitsOneScreen(t *testing.T) {
 	require.LessOrEqual(t, before+strings.Count(text, "\n")+notes, 50, text)
 	require.Regexp(t, `^1\. Stuck in Bad0, in 1 scenario: a connected quorum .*\n`+
 		`     no commit\n     a mutex is held since raft.go:12\n`, text)
-	require.Equal(t, 4, strings.Count(text, "   risk:   clients wait without an answer"))
+	require.Equal(t, 4, strings.Count(text, "   risk:   clients get no answer"))
 	require.Equal(t, 4, strings.Count(text, "   replay: raftcheck lab -run Bad"))
 	require.Equal(t, 1, strings.Count(text, debugHint))
 	require.Equal(t, 1, strings.Count(text, "This run failed without any fault"))
-	require.Equal(t, 1, strings.Count(text, "(shrunk/report.md beside it has fewer faults)"))
+	require.Equal(t, 1, strings.Count(text, "(see shrunk/report.md for a run with fewer faults)"))
 	require.Regexp(t, `\nFAILED: 4 causes in 4 scenarios\. 1 passed\.\n$`, text)
 
 	more := summaryOf(t, 6)
@@ -72,7 +72,7 @@ func TestRiskSaysOnlyWhatRunsHaveShown(t *testing.T) {
 		return riskOf(Run{Faults: 2, Failure: &rules.Failure{Property: rules.NoPanic, Needs: &needs}})
 	}
 	require.Equal(t, crashes, risk(rules.Needs{Faults: []rules.Fault{{Kind: "hold"}, {Kind: "block"}}}))
-	require.Equal(t, crashes+". It needs no fault", risk(rules.Needs{Faultless: true}))
+	require.Equal(t, crashes+". It also fails without any fault", risk(rules.Needs{Faultless: true}))
 }
 
 func TestObservationWithoutCausesIsCutToItsShare(t *testing.T) {
@@ -83,7 +83,7 @@ func TestObservationWithoutCausesIsCutToItsShare(t *testing.T) {
 
 func printed(t *testing.T, lines ...Line) string {
 	var text strings.Builder
-	require.NoError(t, Of(lines...).Print(&text, ""))
+	require.NoError(t, Of(lines...).Print(&text, PrintOptions{}))
 	return text.String()
 }
 
@@ -111,7 +111,7 @@ func TestOnlyOneSizeFails(t *testing.T) {
 
 func TestSeedsThatDidNotRunAreNamed(t *testing.T) {
 	passed := Line{Run: &Run{Suite: "chaos", Scenario: "Ambush", DefaultSeeds: 51}}
-	require.Contains(t, printed(t, passed), "fewer seeds than by default: chaos/Ambush (1 of 51)\n")
+	require.Contains(t, printed(t, passed), "fewer seeds than usual: chaos/Ambush (1 of 51)\n")
 	lines := []Line{
 		passed, {Omitted: &Omitted{Scenario: "chaos/Ambush", Seeds: 50, Reason: "of this"}},
 		{Omitted: &Omitted{Scenario: "kv/Basic", Seeds: 1, Whole: true, Reason: "of this"}},

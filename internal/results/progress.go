@@ -62,7 +62,7 @@ func (a Activity) String() string {
 	text := fmt.Sprint("seed ", a.Seed)
 	switch a.Phase {
 	case Repeating:
-		text = "repeating " + text
+		text = "replaying " + text
 	case Shrinking:
 		text = "shrinking " + text
 	case Varying:
@@ -130,10 +130,15 @@ func (p *Progress) announce(run Run) {
 
 	var text strings.Builder
 	fmt.Fprintf(&text, "failed: %s, seed %d: %s\n", run.Name(), run.Seed, heading)
-	if len(p.signatures) == 1 {
-		if run.Report != "" && !filepath.IsAbs(run.Report) {
-			run.Report = filepath.Join(p.dir, run.Report)
-		}
+	if run.Report != "" && !filepath.IsAbs(run.Report) {
+		run.Report = filepath.Join(p.dir, run.Report)
+	}
+	switch {
+	case len(p.signatures) > 1:
+	case p.Total == 1: // No other scenario delays the summary, which would repeat the details.
+		writeField(&text, "report:", run.Report)
+		writeField(&text, "replay:", run.Replay)
+	default:
 		if f := run.Failure; len(f.Causes) == 0 && f.Property.Class() == rules.Safety && f.Property != rules.Claim {
 			fmt.Fprintf(&text, "     %s\n", f.Property.Claim()) // The name alone may not say what is wrong.
 		}
@@ -147,7 +152,7 @@ func (p *Progress) String() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.runs == 0 && len(p.running) == 0 {
-		return "no scenario has begun; builds and other tests come first. A first build compiles the standard library"
+		return "no scenario has started yet; waiting for the build and other tests (the first build is slow)"
 	}
 	text := fmt.Sprintf("%s, %d failed", plural(p.runs+len(p.found), "run"), p.failed+len(p.found))
 	if p.Total > 0 {

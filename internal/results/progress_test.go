@@ -15,7 +15,7 @@ func TestProgress(t *testing.T) {
 	var news strings.Builder
 	p := &Progress{Announcements: &news}
 	describe := follow(&file, p)
-	require.Contains(t, describe(), "no scenario has begun")
+	require.Contains(t, describe(), "no scenario has started")
 	file.WriteString(`{"started":{"scenario":"election/A"}}` + "\n" + `{"run":{}}` + "\n")
 	const failed = `{"run":{"suite":"election","scenario":"A","seed":2,"signature":"One Vote","failure":{}}}` + "\n"
 	file.WriteString(failed[:20])

@@ -25,7 +25,7 @@ type Results struct {
 	Skipped  []Skipped
 	Omitted  []Omitted
 	Problems []Problem
-	Notes    []string
+	Notes    []Note
 	// Origins are the commands that created the files. They ran from Began to Ended.
 	Origins      []Origin
 	Began, Ended time.Time
@@ -198,7 +198,7 @@ func (r *reader) results() *Results {
 		if line.Time.After(all.Ended) {
 			all.Ended = line.Time
 		}
-		switch {
+		switch note := (Note{Text: line.Note, Priority: line.Priority}); {
 		case line.Origin != nil && !slices.Contains(all.Origins, *line.Origin):
 			all.Origins = append(all.Origins, *line.Origin)
 		case line.Started != nil:
@@ -215,8 +215,8 @@ func (r *reader) results() *Results {
 			all.Omitted = append(all.Omitted, *line.Omitted)
 		case line.Problem != nil && !slices.Contains(all.Problems, *line.Problem):
 			all.Problems = append(all.Problems, *line.Problem)
-		case line.Note != "" && !slices.Contains(all.Notes, line.Note):
-			all.Notes = append(all.Notes, line.Note)
+		case line.Note != "" && !slices.Contains(all.Notes, note):
+			all.Notes = append(all.Notes, note)
 		}
 	}
 

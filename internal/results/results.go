@@ -10,6 +10,7 @@
 //	verdict.go           passed, failed or not checked
 //	evidence.go          what the runs have checked; summary.go, stores.go and notes.go put it into words
 //	signature.go         which failures are alike; groups.go and ranking.go choose the ones to show
+//	brief.go             the few lines of a pass
 //	print.go, table.go   the output of a command; progress.go shows it while the command runs
 package results
 
@@ -29,7 +30,7 @@ import (
 // FileName is the name of the file in a directory of artifacts.
 const FileName = "runs.jsonl"
 
-// A Line is one line of the file. Exactly one field is set, beside the time.
+// A Line is one line of the file. Exactly one field is set, beside the time and the priority.
 type Line struct {
 	// Time is when the line was written.
 	Time time.Time `json:"time,omitzero"`
@@ -52,6 +53,8 @@ type Line struct {
 	Problem *Problem `json:"problem,omitempty"`
 	// Note is what people should know when they read the results.
 	Note string `json:"note,omitempty"`
+	// Priority belongs to Note.
+	Priority Priority `json:"priority,omitempty"`
 }
 
 // Origin is the command that created the file, and the versions that it was built with.

@@ -177,7 +177,8 @@ func TestEvidence(t *testing.T) {
 	a.Run.ByPorcupine = 1
 	a.Run.Kinds = []string{"put", "get"}
 	require.Equal(t, []string{
-		"2 runs with seeds 1 to 2; 3 faults took effect; 10 of 10 messages read; all message rules were on",
+		"2 runs with seeds 1 to 2; 3 faults took effect; 10 of 10 messages decoded; " +
+			"all protocol invariants were checked",
 		"7 client operations (get, put) checked for linearizability; Porcupine decided 1 of 2 histories",
 		"passed: 1 of 1 scenario passed",
 	}, written(t, a, b).Summary())
@@ -191,12 +192,14 @@ func TestEvidence(t *testing.T) {
 	c.Run.Hints = []string{"a hint"}
 	r := written(t, b, c,
 		Line{Skipped: &Skipped{Suite: "reads", Scenario: "Idle", MissingFeatures: []string{"ReadIndex"}}})
-	require.Regexp(t, `4 of 5 messages read; of 12 message rules, 10 saw 100%, 1 saw 80%, 1 saw 0%$`, r.Summary()[0])
+	require.Regexp(t,
+		`4 of 5 messages decoded; of 12 protocol invariants, 10 checked 100%, 1 checked 80%, 1 checked 0%$`,
+		r.Summary()[0])
 	require.Equal(t, []string{
-		"no client operation was checked for linearizability",
-		"passed: 1 of 2 scenarios passed, 1 not reached, 1 skipped (no ReadIndex)",
+		"no client operations were checked for linearizability",
+		"passed: 1 of 2 scenarios passed, 1 did not reach the state under test, 1 skipped (missing: ReadIndex)",
 	}, r.Summary()[1:])
-	require.Regexp(t, `(?s)^raftcheck cannot read Raft.Vote\..*: One Vote 80%\..*a hint.*try more seeds: election/B`,
+	require.Regexp(t, `(?s)cannot decode Raft.Vote\..*: One Vote 80%\..*try more seeds: election/B.*a hint`,
 		strings.Join(r.AllNotes(), "\n"))
 }
 
@@ -270,8 +273,8 @@ func TestExampleWithoutCrashFirst(t *testing.T) {
 func TestWarningsYieldToFailures(t *testing.T) {
 	warning := run("Costly", 1, rules.Efficiency)
 	warning.Run.Excuse = "a warning"
-	require.Len(t, written(t, warning).runNotes(), 1)
-	require.Empty(t, written(t, warning, run("Wrong", 1, rules.OneVote)).runNotes())
+	require.Len(t, written(t, warning).AllNotes(), 1)
+	require.Empty(t, written(t, warning, run("Wrong", 1, rules.OneVote)).AllNotes())
 }
 
 func TestSummary(t *testing.T) {
@@ -290,7 +293,7 @@ func TestSummary(t *testing.T) {
 
 	var text strings.Builder
 	r.WriteTable(&text)
-	require.NoError(t, r.Print(&text, ""))
+	require.NoError(t, r.Print(&text, PrintOptions{}))
 	r.WriteSummary(&text)
 	for _, want := range []string{
 		"election         A         3      2        4.0    0.00        20      0        0           0  passed\n",
@@ -298,24 +301,24 @@ func TestSummary(t *testing.T) {
 		"1. One Vote, in 2 scenarios: ",
 		"     two is three\n", "   replay: go test -run D\n", "\nFAILED: 2 causes in 3 scenarios. 2 passed.\n",
 		"2. Commit Liveness, in 1 scenario: ",
-		"not finished: B, seeds 1 to 2\n", "\nfailed: 2 of 5 scenarios passed, 1 skipped (no ReadIndex)\n",
+		"not finished: B, seeds 1 to 2\n", "\nfailed: 2 of 5 scenarios passed, 1 skipped (missing: ReadIndex)\n",
 		"Note: Decode returned an error (1 run)\n",
-		"Note: messages were not checked for One Vote (1 run). A rule is ignored on request",
-		"Note: raftcheck cannot read Raft.Vote{Epoch int}. So it misses bugs",
+		"Note: messages were not checked for One Vote (1 run). An invariant is ignored on request",
+		"Note: raftcheck may miss bugs, because it cannot decode Raft.Vote{Epoch int}.",
 	} {
 		require.Contains(t, text.String(), want)
 	}
 }
 
-func TestSummarySaysIfTheRepetitionWasNotChecked(t *testing.T) {
+func TestNoteSaysIfDeterminismWasNotChecked(t *testing.T) {
 	summary := func(programs ...rules.ProgramEvidence) string {
 		var r Results
 		for _, p := range programs {
 			r.Runs = append(r.Runs, Run{Program: &p})
 		}
-		return strings.Join(r.Summary(), "\n")
+		return strings.Join(r.AllNotes(), "\n")
 	}
-	const unchecked = "the repetition of system calls was NOT checked"
+	const unchecked = "determinism was not checked"
 	once := rules.ProgramEvidence{IsCommand: true}
 	require.Contains(t, summary(once, once), unchecked)
 	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, ReproducedSyscalls: 9}), unchecked)

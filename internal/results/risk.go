@@ -22,33 +22,33 @@ var (
 		rules.ElectionQuorum:       twoLeaders,
 		rules.TermMonotonicity:     twoLeaders,
 		rules.FollowerAtStart:      twoLeaders,
-		rules.TermUpdate:           "a leader of an old term stays in power, and can replace newer entries",
+		rules.TermUpdate:           "a stale leader keeps leading, and can overwrite newer entries",
 		rules.ElectionRestriction:  lostCommits,
 		rules.LeaderCompleteness:   lostCommits,
 		rules.LeaderAppendOnly:     lostCommits,
 		rules.AcknowledgedEntries:  lostCommits,
 		rules.CommitQuorum:         lostCommits,
-		rules.PersistBeforeReply:   "a crash at this moment loses a vote or an entry on which others rely",
+		rules.PersistBeforeReply:   "a crash at this moment loses a vote or an entry that other replicas rely on",
 		rules.ConsistencyCheck:     divergence,
 		rules.LogMatching:          divergence,
 		rules.StateMachineSafety:   divergence,
 		rules.SnapshotContent:      divergence,
-		rules.WatchStart:           "a client that resumes a watch gets changes again",
+		rules.WatchStart:           "a client that resumes a watch receives duplicate changes",
 		rules.WatchOrder:           "a cache that follows a watch goes back to old data",
 		rules.WatchCompleteness:    "a cache that follows a watch stays wrong",
 		rules.WatchAgreement:       "clients of different servers see different histories",
 		rules.WriteOnce:            "a write can undo a later one",
 		rules.LoggedWrites:         "clients that read the log miss a write, or see a wrong one",
-		rules.EqualStates:          "clients can get other answers when another server becomes leader",
+		rules.EqualStates:          "clients can get different answers after a leader change",
 		rules.RecoveryTime:         "clients wait longer than necessary after a fault",
-		rules.Congestion:           "a cluster with much data may not recover from a fault",
+		rules.Congestion:           "a cluster with a lot of data may not recover from a fault",
 		rules.ApplyOrder:           "a service misses commands, or executes them twice",
 		rules.SnapshotMonotonicity: "a service goes back to an older state",
 		rules.StartIndex:           "a service answers a client with the result of another command",
 		rules.ReadIndex:            "clients read stale values",
 		rules.Linearizability:      "clients read stale values, or their writes are lost or take effect twice",
-		rules.ElectionTimeout:      "needless elections delay clients",
-		rules.Heartbeats:           "needless elections delay clients",
+		rules.ElectionTimeout:      "unnecessary elections delay clients",
+		rules.Heartbeats:           "unnecessary elections delay clients",
 		rules.MutualExclusion:      "two clients work on the same data at the same time",
 		rules.Speed:                "each write is slow",
 		rules.ContractStuck:        "the server hangs",
@@ -57,8 +57,8 @@ var (
 		rules.ContractMemory:       crashes,
 	}
 	classRisks = map[rules.Class]string{
-		rules.Liveness:    "clients wait without an answer",
-		rules.Performance: "only cost",
+		rules.Liveness:    "clients get no answer",
+		rules.Performance: "lower performance, but no wrong results",
 	}
 )
 
@@ -75,7 +75,7 @@ func riskOf(run Run) string {
 	case run.Faults == 0 && run.Events > 0: // Without events the process crashed, so the count of faults is unknown.
 		risk += ". This run failed without any fault"
 	case needs != nil && needs.Faultless:
-		risk += ". It needs no fault"
+		risk += ". It also fails without any fault"
 	}
 	return risk
 }

@@ -66,7 +66,8 @@ type Run struct {
 	Commits  int `json:"commits"`
 	// Leaked is the number of goroutines that remained after all replicas were killed.
 	Leaked int `json:"leaked_goroutines,omitempty"`
-	// Hints name likely mistakes that do not fail a run by themselves.
+	// Hints name likely mistakes that do not fail a run by themselves. For a program, they say what the run could
+	// not check or has tolerated, most important first.
 	Hints []string `json:"hints,omitempty"`
 
 	// NotReached says why the scenario did not reach its target state. It is "" if it did.

@@ -19,11 +19,12 @@ func TestSummaryOfStores(t *testing.T) {
 		run(2, map[string]rules.LineUse{"a.go:1": {Reached: 1, After: 1}}),
 	)
 	require.Equal(t, []string{
-		"10 power losses in 2 runs of stores; 2 lines changed files; faults came both before and after 1 of them",
-		"reached only once, so try more seeds: a.go:2",
+		"10 power losses in 2 storage runs; 2 source lines changed files, " +
+			"and faults struck both before and after 1 of them",
 		"passed: 1 of 1 scenario passed",
 	}, r.Summary())
+	require.Equal(t, []string{"these source lines ran only once, so try more seeds: a.go:2"}, r.AllNotes())
 
 	r.Runs[0].Failure = &rules.Failure{Property: rules.Durability}
-	require.NotContains(t, strings.Join(r.Summary(), "\n"), "a.go:2")
+	require.NotContains(t, strings.Join(r.AllNotes(), "\n"), "a.go:2")
 }

@@ -28,7 +28,11 @@ func (r *Results) Summary() (lines []string) {
 				plural(e.Runs, "run"), e.describeSeeds(), plural(e.Faults, "fault"), e.describeMessages()),
 			e.describeHistories())
 	}
-	return append(lines, fmt.Sprintf("%s: %s%s", r.Verdict(), e.describeScenarios(), r.describeCaveats()))
+	return append(lines, r.verdictLine(e))
+}
+
+func (r *Results) verdictLine(e Evidence) string {
+	return fmt.Sprintf("%s: %s%s", r.Verdict(), e.describeScenarios(), r.describeCaveats())
 }
 
 // describeCaveats returns the end of the last line, which counts the runs that neither failed nor passed cleanly. It is
@@ -43,6 +47,10 @@ func (r *Results) describeCaveats() (text string) {
 	if n := countRuns(r.Runs, Run.IsInconclusive); n > 0 {
 		text += fmt.Sprintf("; %s without a verdict", plural(n, "run"))
 	}
+	hasDiverged := func(run Run) bool { return run.Program != nil && run.Program.DivergedSeeds > 0 }
+	if n := countRuns(r.Runs, hasDiverged); n > 0 {
+		text += fmt.Sprintf("; %s not reproducible", plural(n, "run"))
+	}
 	return text
 }
 
@@ -56,9 +64,9 @@ func (e Evidence) describeGuarantees() string {
 
 // describeProgram returns the lines of the summary that are specific to programs.
 func describeProgram(e rules.ProgramEvidence) []string {
-	copies := "no server's own copy was compared"
+	copies := "the servers' local copies were not compared"
 	if e.Compared > 0 {
-		copies = plural(e.Compared, "value") + " of the servers' own copies compared"
+		copies = plural(e.Compared, "value") + " compared between the servers' local copies"
 	}
 	snapshots := "" // Without a decoder they are invisible. With one, a note says if there were none.
 	if e.Snapshots > 0 {
@@ -69,7 +77,7 @@ func describeProgram(e rules.ProgramEvidence) []string {
 		fmt.Sprintf("%s acknowledged during faults, and %d between them; up to %s, and values of up to %s",
 			plural(e.WritesInFaults, "write"), e.WritesBetween,
 			plural(e.MaxKeys, "key"), plural(e.MaxValueBytes, "byte")),
-		fmt.Sprintf("a server was away %s while the others had to serve; %s%s",
+		fmt.Sprintf("availability was checked %s with a server down or unreachable; %s%s",
 			plural(e.Outages, "time"), snapshots, copies),
 	}
 	if parts := describeOptionalChecks(e); parts != nil {
@@ -93,22 +101,18 @@ func describeOptionalChecks(e rules.ProgramEvidence) (parts []string) {
 	}
 
 	if e.DivergedSeeds > 0 {
-		parts = append(parts, plural(e.DivergedSeeds, "seed")+" did NOT repeat")
+		parts = append(parts, plural(e.DivergedSeeds, "seed")+" could NOT be reproduced")
 	} else if e.ReproducedSyscalls > 0 {
-		parts = append(parts, fmt.Sprintf("a second run made the same %d system calls", e.ReproducedSyscalls))
-	} else if e.IsCommand {
-		parts = append(parts, "the repetition of system calls was NOT checked (it needs a pass of NoFaults)")
+		parts = append(parts, fmt.Sprintf("a second run made the same %d syscalls", e.ReproducedSyscalls))
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(e.Admin)) {
-		if n := e.Admin[name]; n == 0 {
-			parts = append(parts, name+" NEVER succeeded")
-		} else {
+		if n := e.Admin[name]; n > 0 {
 			parts = append(parts, name+" succeeded "+plural(n, "time"))
 		}
 	}
 	if e.Interrupted > 0 {
-		parts = append(parts, "a crash interrupted the administrator "+plural(e.Interrupted, "time"))
+		parts = append(parts, "a crash interrupted an admin operation "+plural(e.Interrupted, "time"))
 	}
 	return parts
 }
@@ -125,11 +129,11 @@ func (e Evidence) describeSeeds() string {
 
 func (e Evidence) describeMessages() string {
 	if e.MessagesSeen == 0 {
-		return "no message between replicas was checked"
+		return "no messages between replicas were checked"
 	}
-	text := fmt.Sprintf("%d of %s read; ", e.MessagesRead, plural(e.MessagesSeen, "message"))
+	text := fmt.Sprintf("%d of %s decoded; ", e.MessagesRead, plural(e.MessagesSeen, "message"))
 	if len(e.Missed) == 0 {
-		return text + "all message rules were on"
+		return text + "all protocol invariants were checked"
 	}
 
 	rulesByPercent := map[int]int{}
@@ -138,9 +142,9 @@ func (e Evidence) describeMessages() string {
 	}
 	var parts []string
 	for _, share := range slices.Backward(slices.Sorted(maps.Keys(rulesByPercent))) {
-		parts = append(parts, fmt.Sprintf("%d saw %d%%", rulesByPercent[share], share))
+		parts = append(parts, fmt.Sprintf("%d checked %d%%", rulesByPercent[share], share))
 	}
-	return text + fmt.Sprintf("of %d message rules, %s", len(rules.Rules()), strings.Join(parts, ", "))
+	return text + fmt.Sprintf("of %d protocol invariants, %s", len(rules.Rules()), strings.Join(parts, ", "))
 }
 
 // percentChecked returns the percentage of the messages that a rule has checked, rounded down.
@@ -150,7 +154,7 @@ func (e Evidence) percentChecked(rule rules.Property) int {
 
 func (e Evidence) describeHistories() string {
 	if e.Histories == 0 {
-		return "no client operation was checked for linearizability"
+		return "no client operations were checked for linearizability"
 	}
 	noun := "histories"
 	if e.Histories == 1 {
@@ -167,16 +171,16 @@ func (e Evidence) describeHistories() string {
 func (e Evidence) describeScenarios() string {
 	text := fmt.Sprintf("%d of %s passed", e.Scenarios[ScenarioPassed], plural(e.Ran, "scenario"))
 	if n := e.Scenarios[ScenarioKnown]; n > 0 {
-		text += fmt.Sprintf(", %d with failures that do not count", n)
+		text += fmt.Sprintf(", %d with only excused failures", n)
 	}
 	if n := e.Scenarios[ScenarioNotReached]; n > 0 {
-		text += fmt.Sprintf(", %d not reached", n)
+		text += fmt.Sprintf(", %d did not reach the state under test", n)
 	}
 	if e.Skipped > 0 {
 		text += fmt.Sprintf(", %d skipped", e.Skipped)
 	}
 	if len(e.MissingFeatures) > 0 {
-		text += fmt.Sprintf(" (no %s)", strings.Join(e.MissingFeatures, ", "))
+		text += fmt.Sprintf(" (missing: %s)", strings.Join(e.MissingFeatures, ", "))
 	}
 	return text
 }

@@ -3,8 +3,13 @@ package results
 import (
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
+	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
 // A Row summarizes the runs of one scenario. Replicas is their maximum, and the fields from Virtual on are sums of the
@@ -109,7 +114,7 @@ func (w *Row) result() string {
 	case w.Excused > 0:
 		return fmt.Sprintf("passed; %d of %d failed as expected: %s", w.Excused, w.Seeds, first.Failure.Property)
 	case w.NotReached > 0:
-		return fmt.Sprintf("passed; %d of %d did not reach the situation", w.NotReached, w.Seeds)
+		return fmt.Sprintf("passed; %d of %d did not reach the target state", w.NotReached, w.Seeds)
 	}
 	return "passed"
 }
@@ -128,4 +133,13 @@ func (r *Results) WriteTable(w io.Writer) {
 		fmt.Fprintf(table, "%s\t%s\t\t\t\t\t\t\t\t\t  skipped: %s\n", s.Suite, s.Scenario, s.Reason)
 	}
 	table.Flush()
+}
+
+// SaveTable writes the table, followed by all notes and evidence, to the file [TableName] in dir.
+func (r *Results) SaveTable(dir string) error {
+	var text strings.Builder
+	r.WriteTable(&text)
+	fmt.Fprintln(&text)
+	r.WriteSummary(&text)
+	return os.WriteFile(filepath.Join(dir, TableName), []byte(terminal.Printable(text.String())), 0o666)
 }

@@ -107,7 +107,7 @@ func (r *readability) describeGuesses(of messageParts) string {
 }
 
 // Advice says what to do about messages that raftcheck cannot read.
-const Advice = "change what is named above to match Figure 2 of the paper (or, in a Go test, Options.Translate)"
+const Advice = "change what is named above to match Figure 2 of the paper"
 
 // countSent counts a sent message, and records which of its parts were readable.
 func (c *Checker) countSent(m *trace.Message) {

@@ -52,7 +52,7 @@ func (f *Failure) Doubts(replay results.Run, now Conditions) (doubts []string) {
 	switch {
 	case f.Options.Schedule != "":
 	case before.Schedule != "" && before.Schedule != now.Schedule:
-		doubts = append(doubts, "the seed now generates another schedule")
+		doubts = append(doubts, "the seed now generates a different schedule")
 	case before.Schedule == "" && before.Version != now.Version:
 		doubts = append(doubts, describeChange("raftcheck's version", before.Version, now.Version))
 	}

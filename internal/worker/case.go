@@ -54,7 +54,7 @@ func (c Case) ReasonToIgnore(f *rules.Failure, seed uint64) string {
 		return strings.TrimSpace("known issue: " + k.Reason + " " + k.URL)
 	}
 	if !c.Implementation.Efficient && f.Property.Class() == rules.Performance {
-		return "high costs fail only a Raft that sets Options.Efficient"
+		return "performance warning, not a failure"
 	}
 	return ""
 }

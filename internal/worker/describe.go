@@ -59,18 +59,18 @@ func describeMessages(c rules.Checker, f *rules.Failure) string {
 	case c.Sent == 0:
 		return ""
 	case c.Tolerated != nil:
-		return fmt.Sprintf("  messages:  a message broke the ignored rule %s\n", c.Tolerated[0].Rule) +
+		return fmt.Sprintf("  messages:  a message violated %s, which is ignored\n", c.Tolerated[0].Rule) +
 			describeUnread(c)
 	case c.Read == c.Sent && len(c.Unread) == 0:
-		return fmt.Sprintf("  messages:  %d of %d could be read, all valid\n", c.Read, c.Sent)
+		return fmt.Sprintf("  messages:  %d of %d decoded, all valid\n", c.Read, c.Sent)
 	}
-	return fmt.Sprintf("  messages:  %d of %d could be read\n", c.Read, c.Sent) + describeUnread(c)
+	return fmt.Sprintf("  messages:  %d of %d decoded\n", c.Read, c.Sent) + describeUnread(c)
 }
 
 // describeUnread names what could not be read, the rules that missed it, and the remedy.
 func describeUnread(c rules.Checker) (text string) {
 	for _, unread := range c.Unread {
-		text += fmt.Sprintf("    cannot read %s\n", unread)
+		text += fmt.Sprintf("    cannot decode %s\n", unread)
 	}
 	var off []string
 	for _, rule := range c.IncompleteRules() {
@@ -80,7 +80,7 @@ func describeUnread(c rules.Checker) (text string) {
 		return text
 	}
 	text += fmt.Sprintf("    not checked, or only in part: %s\n", strings.Join(off, ", "))
-	return text + fmt.Sprintf("    to check these rules, %s\n", rules.Advice)
+	return text + fmt.Sprintf("    to check these invariants, %s\n", rules.Advice)
 }
 
 // maxEvents keeps the result of mainEvents to about one screen of lines.

@@ -12,16 +12,16 @@ import (
 func TestDescribeMessages(t *testing.T) {
 	other := &rules.Failure{Property: rules.OneVote, What: []string{"replica 2 votes twice"}}
 	require.Empty(t, describeMessages(rules.Checker{}, other))
-	require.Equal(t, "  messages:  9 of 9 could be read, all valid\n",
+	require.Equal(t, "  messages:  9 of 9 decoded, all valid\n",
 		describeMessages(rules.Checker{Read: 9, Sent: 9}, other))
-	require.Equal(t, "  messages:  a message broke the ignored rule One Vote\n",
+	require.Equal(t, "  messages:  a message violated One Vote, which is ignored\n",
 		describeMessages(rules.Checker{Read: 9, Sent: 9, Tolerated: []*rules.InvalidMessage{{Rule: rules.OneVote}}},
 			other))
 	partly := describeMessages(rules.Checker{Read: 90, Sent: 100, Unread: []string{"Raft.Vote{Epoch int}"}}, other)
-	require.Contains(t, partly, `  messages:  90 of 100 could be read
-    cannot read Raft.Vote{Epoch int}
+	require.Contains(t, partly, `  messages:  90 of 100 decoded
+    cannot decode Raft.Vote{Epoch int}
     not checked, or only in part: Acknowledged Entries, Election Timeout, `)
-	require.Contains(t, partly, "Options.Translate)\n")
+	require.Contains(t, partly, rules.Advice)
 	vote := &trace.Message{Method: "Vote", Content: "{Granted:true}"}
 	step := &rules.InvalidMessage{
 		Rule: rules.OneVote, Facts: []string{"replica 1 votes twice"},

@@ -33,13 +33,13 @@ const defaultDate = "2027-01-01"
 // Define defines a flag for each option. Its name begins with prefix, and its default is the present value.
 func (o *Options) Define(flags *flag.FlagSet, prefix string) {
 	flags.StringVar(&o.Ignore, prefix+"ignore", o.Ignore,
-		"`RULES` for messages or watches that are not checked, separated by commas, such as \"One Vote\"")
+		"do not check these protocol or watch `INVARIANTS`, separated by commas, such as \"One Vote\"")
 	flags.StringVar(&o.Change, prefix+"change", o.Change,
-		"`CHANGES` to the run of one seed, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
+		"apply `CHANGES` to a single run, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
 	flags.StringVar(&o.Schedule, prefix+"schedule", o.Schedule,
-		"run the schedule in `FILE`, which a failure of suite chaos left, as scenario Schedule")
+		"run only the fault schedule in `FILE`, such as the schedule.json of a failure")
 	flags.IntVar(&o.Variation, prefix+"variation", o.Variation,
-		"run variation `N` of each seed, which has the same faults and configuration but other timing")
+		"run variation `N` of each seed, which has the same faults and configuration but different timing")
 	if prefix != "" { // Only go test has a prefix.
 		o.DefineDate(flags, prefix)
 	}
@@ -48,7 +48,7 @@ func (o *Options) Define(flags *flag.FlagSet, prefix string) {
 // DefineDate defines the flag for Date, which only go test and the subcommand program have.
 func (o *Options) DefineDate(flags *flag.FlagSet, prefix string) {
 	flags.StringVar(&o.Date, prefix+"date", o.Date,
-		"the clocks of a whole program start on this `DAY`, such as 2027-01-31 (default "+defaultDate+")")
+		"start the servers' clocks on this `DAY`, such as 2027-01-31 (default "+defaultDate+")")
 }
 
 // Args returns the flags that set these options, in the order of their names.
@@ -76,7 +76,7 @@ func (o Options) flagSet(prefix string) *flag.FlagSet {
 func (o Options) Validate(prefix string) error {
 	for _, p := range o.Ignored() {
 		if !rules.IsRule(p) && !slices.Contains(rules.WatchRules(), p) {
-			return fmt.Errorf("-%signore: want message rules such as %q, got %q", prefix, rules.OneVote, p)
+			return fmt.Errorf("-%signore: want protocol invariants such as %q, got %q", prefix, rules.OneVote, p)
 		}
 	}
 	if _, err := sim.ParseChanges(o.Change); err != nil {

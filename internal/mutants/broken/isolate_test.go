@@ -62,7 +62,7 @@ func TestIsolationContinues(t *testing.T) {
 func TestIsolationKillsStoppedProcess(t *testing.T) {
 	text := ending(t, "^TestEnding$/^Stops$", 50*time.Millisecond)
 	require.Regexp(t, `ending/Stops, seed 1: Stuck: .*
- +the process of the run sent no sign of activity for 750ms; raftcheck killed it
+ +the worker process showed no activity for 750ms; raftcheck killed it
  +it printed nothing`, text)
 }
 

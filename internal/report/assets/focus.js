@@ -103,7 +103,7 @@ raftcheck.focus = (() => {
   function lastAnswer(model) {
     const done = model.operations.filter((op) => !op.open && op.outcome === "done");
     const operation = done.sort((a, b) => a.t1 - b.t1).at(-1);
-    return operation && { t: operation.t1, operation, text: `client ${operation.client} gets the last answer` };
+    return operation && { t: operation.t1, operation, text: `client ${operation.client} gets the last reply` };
   }
 
   // longestWait returns the first call after the last fault that gets no answer, or else the last such call. A
@@ -116,7 +116,7 @@ raftcheck.focus = (() => {
     const hasFailedSince = (op) => !op.open && op.t0 > (answer?.t ?? 0) && op.t1 <= operation.t0;
     if (!operation) return undefined;
     if (model.operations.some(hasFailedSince)) return answer ?? start;
-    return { t: operation.t0, operation, text: `client ${operation.client} calls ${operation.input} in vain` };
+    return { t: operation.t0, operation, text: `client ${operation.client} calls ${operation.input}, which fails` };
   }
 
   const timesOf = ({ t0, t1 }) => [t0, t1];

@@ -226,7 +226,7 @@ raftcheck.model = (() => {
     send: "sent:",
     deliver: "arrives:",
     lost: "lost:",
-    cut: "lost at a cut link:",
+    cut: "dropped by a partition:",
     down: "lost, the receiver is down:",
     held: "held back:",
     stall: "is delayed:",
@@ -245,15 +245,15 @@ raftcheck.model = (() => {
     const kind = flight.kind ?? flight.method;
     const delivery = {
       deliver: `arrived at ${seconds(flight.t1)}, ${span(flight.t1 - flight.t0)} later`,
-      lost: "lost on the way",
-      cut: `met a cut link at ${seconds(flight.t1)}`,
+      lost: "lost in transit",
+      cut: `dropped by a partition at ${seconds(flight.t1)}`,
       down: `found replica ${flight.to} down at ${seconds(flight.t1)}`,
       held: `held back since ${seconds(flight.t1)}`,
-      open: "still under way at the end",
+      open: "still in flight at the end",
     }[flight.how];
     const lines = [`sent at ${seconds(flight.t0)}, ${delivery}`];
     if (flight.late) lines.push("late: much slower than most");
-    if (flight.copies > 1) lines.push(`doubled: this is copy ${flight.copy} of ${flight.copies}`);
+    if (flight.copies > 1) lines.push(`duplicated: this is copy ${flight.copy} of ${flight.copies}`);
     if (flight.held && flight.how !== "held") lines.push(`was held back from ${seconds(flight.held)}`);
     lines.push(`${kind}, ${flight.size} bytes, message ${flight.id}`);
     return lines;

@@ -19,7 +19,7 @@ raftcheck.overview = (() => {
     const labels = (scene.names = []);
     const down = model.roles.flat().filter(({ role }) => role === "down");
     bands(scene, down, top, colours.hatch, "replica down");
-    bands(scene, model.cuts.flat(), top + row, colours.warn, "links cut");
+    bands(scene, model.cuts.flat(), top + row, colours.warn, "partition");
     const answered = model.operations.filter((op) => op.outcome === "done");
     const power = (op) => Math.log10(Math.max(1e-4, op.t1 - op.t0));
     const low = Math.floor(answered.reduce((least, op) => Math.min(least, power(op)), -2));

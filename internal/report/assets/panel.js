@@ -143,47 +143,47 @@ raftcheck.panel = (() => {
       "p",
       { class: "quiet" },
       `${figures.join(", ")}. `,
-      dropped > 0 && el("b", {}, `${plural(dropped, "event")} left out here. `),
+      dropped > 0 && el("b", {}, `${plural(dropped, "event")} omitted. `),
       messages && !messages.invalid && understood(messages),
     );
   }
 
   function understood({ read, sent }) {
-    const result = read < sent ? ", and no rule has checked the others." : "; all of them are valid.";
-    return `${count(read)} of ${count(sent)} messages were understood${result}`;
+    const result = read < sent ? "; the others were not checked." : "; all of them are valid.";
+    return `${count(read)} of ${count(sent)} messages were decoded${result}`;
   }
 
   // legend explains marks by shape as well as by colour.
   function legend() {
     const items = [
-      ["★", "leader of a term; the colour is the term's"],
+      ["★", "leader; each term has its own color"],
       ["▒", "down"],
       ["▔", "disconnected, or messages held"],
-      ["⌇", "steps that are left out; click the duration below to show them"],
+      ["⌇", "hidden steps; click the duration below to show them"],
       ["→", "request; dotted: reply"],
-      ["⤍", "late or doubled (×2)"],
+      ["⤍", "late or duplicated (×2)"],
       ["✕", "lost"],
-      ["⊣", "met a cut link"],
+      ["⊣", "dropped by a partition"],
       ["○", "receiver down"],
-      ["▲", "command taken, with its index"],
+      ["▲", "command accepted, with its index"],
       ["●", "applied"],
       ["■", "snapshot"],
-      ["◆", "fault, in red if the run also fails with only these; on an operation: its index was first applied"],
-      ["①", "contradict each other"],
-      ["⁘", "in a long view, each operation at its call: failed (without effect), unknown, or answered"],
+      ["◆", "fault (the red ones suffice to cause the failure); on an operation, when it was first applied"],
+      ["①", "facts that contradict each other"],
+      ["⁘", "when zoomed out, the start of each operation: refused, unknown outcome, or completed"],
       ["▶", "the first invalid message"],
       ["◆", "a message that contradicts the first invalid message"],
     ];
     const keys =
       "Keys on the timeline: ← → pan, ↑ ↓ zoom, n and p next and previous event, w the first invalid message, " +
-      "m the moment it broke or the last progress, t by time or by order, 0 the whole run, " +
+      "m the failure or the last progress, t by time or by order, 0 the whole run, " +
       "Home and End, Page Up and Page Down, Escape. " +
-      "Drag to pan. Turn the wheel with Ctrl to zoom.";
+      "Drag to pan. Hold Ctrl and scroll to zoom.";
     const list = items.map(([sign, text]) => el("li", {}, el("b", {}, sign), " ", text));
     return el(
       "details",
       { class: "legend" },
-      el("summary", {}, "Legend and keys"),
+      el("summary", {}, "Legend and shortcuts"),
       el("ul", {}, list),
       el("p", { id: "keys" }, keys),
     );

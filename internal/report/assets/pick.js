@@ -54,7 +54,7 @@ raftcheck.pick = (() => {
     if (cut)
       return { title: cut.text, lines: [`from ${seconds(cut.t0)} to ${seconds(cut.t1)}`, span(cut.t1 - cut.t0)] };
     if (fold) {
-      const title = `${span(fold.t1 - fold.t0)} with ${plural(fold.instants, "step")} left out`;
+      const title = `${span(fold.t1 - fold.t0)} with ${plural(fold.instants, "hidden step")}`;
       return { title, lines: ["Click to show them."] };
     }
     if (fault) return { title: fault.text, lines: [`fault at ${seconds(fault.t)}`] };
@@ -80,10 +80,10 @@ raftcheck.pick = (() => {
     if (op.outcome === "done")
       lines.push(`${op.answer}`, `from ${seconds(op.t0)} to ${seconds(op.t1)}, ${span(op.t1 - op.t0)}`);
     if (op.outcome === "unknown") lines.push(`called at ${seconds(op.t0)}; it may have taken effect`);
-    if (op.outcome === "never") lines.push(`called at ${seconds(op.t0)}; it certainly took no effect`);
+    if (op.outcome === "never") lines.push(`called at ${seconds(op.t0)}; it did not take effect`);
     if (op.index)
       lines.push(`log index ${op.index}` + (op.point === undefined ? "" : `, first applied at ${seconds(op.point)}`));
-    if (op.bad) lines.push("one of those that cannot all be true");
+    if (op.bad) lines.push("one of the conflicting operations");
     return lines;
   }
 

@@ -207,9 +207,9 @@ raftcheck.rails = (() => {
     const { wrong, moment, progress, parts } = model;
     const all = [
       wrong && [wrong.t, "▶ first invalid message", colours.bad],
-      moment && [moment.t, progress ? "deadline" : "⚑ broke here", colours.bad],
+      moment && [moment.t, progress ? "deadline" : "⚑ failure", colours.bad],
       progress && [progress.t, "⚑ last progress", colours.ok],
-      parts !== undefined && [parts, "the runs part", colours.ink],
+      parts !== undefined && [parts, "runs diverge", colours.ink],
     ];
     const taken = [];
     for (const one of all.filter(Boolean)) flag(scene, ...one, taken);

@@ -46,7 +46,7 @@
     const versions = new Set((page.origins || []).map((origin) => `raftcheck ${origin.raftcheck} · ${origin.go}`));
     const others = isPartial && ` and ${plural(packages.size - 1, "more package")}`;
     const invitation =
-      " Open the timeline of a run. There you can lose a message or skip a crash, and see the run again.";
+      " Open a run's timeline to drop a message or skip a crash, and see what happens.";
     return el(
       "header",
       {},
@@ -145,7 +145,7 @@
     const { first } = result;
     const [style, sign] = [
       ["bad", "✕ failed"],
-      ["warn", "! known failure"],
+      ["warn", "! known issue"],
       ["warn", "? not reached"],
       ["ok", "✓ passed"],
     ][rank];

@@ -95,7 +95,7 @@ raftcheck.run = (() => {
     const wrongStep = (timeline) => lookAt(timeline, timeline.model.wrong, "The first invalid message");
     function moment(timeline) {
       const { progress, moment } = timeline.model;
-      lookAt(timeline, progress ?? moment, progress ? "The last progress" : "The moment it broke");
+      lookAt(timeline, progress ?? moment, progress ? "Last progress" : "Point of failure");
     }
     function whole({ model: { end } }) {
       view.setByOrder(false);
@@ -127,7 +127,7 @@ raftcheck.run = (() => {
     // places returns the buttons that lead to the places of a timeline.
     function places(timeline) {
       const { wrong, progress, moment: broke } = timeline.model;
-      const label = progress ? "⚑ The last progress" : "⚑ The moment it broke";
+      const label = progress ? "⚑ Last progress" : "⚑ Point of failure";
       return [
         wrong && button("▶ First invalid message", "key w", () => wrongStep(timeline)),
         (progress || broke) && button(label, "key m", () => moment(timeline)),
@@ -157,13 +157,13 @@ raftcheck.run = (() => {
         "div",
         { class: "bar filters" },
         chips("Replicas shown", "Replicas", replicaChips),
-        chips("Kinds shown", "Show", kindChips),
+        chips("Event types shown", "Show", kindChips),
       );
     }
 
     const pair = (...buttons) => el("span", { class: "pair" }, buttons);
     const byOrder = button("By order", "one step for each event, key t", () => view.setByOrder(true));
-    const byTime = button("By time", "distances show time, key t", () => view.setByOrder(false));
+    const byTime = button("By time", "to scale in virtual time, key t", () => view.setByOrder(false));
     const bar = el(
       "div",
       { class: "bar", role: "toolbar", "aria-label": "Timeline" },

@@ -137,7 +137,7 @@ raftcheck.state = (() => {
         cells.map((c) => el(cell, {}, c || "–")),
       );
     const areLogsKnown = areMessagesRead(model); // without the messages, overwritten entries would stay
-    const head = [`At ${seconds(t)}`, "Role", "Term", "Voted for", "Log", "Commit", "Applied", "Last printed lines"];
+    const head = [`At ${seconds(t)}`, "Role", "Term", "Voted for", "Log", "Commit", "Applied", "Latest output"];
     const cells = (replica, i) => [
       model.name(i),
       roleName(model, replica.role),

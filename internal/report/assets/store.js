@@ -23,8 +23,8 @@ raftcheck.store = (() => {
         failure?.detail ? el("details", {}, el("summary", {}, "Stacks"), el("pre", {}, failure.detail)) : "",
         command(run.replay),
       ),
-      el("h2", {}, "Calls and system calls"),
-      run.dropped > 0 && el("p", { class: "quiet" }, `${run.dropped} earlier events are left out.`),
+      el("h2", {}, "Store calls and syscalls"),
+      run.dropped > 0 && el("p", { class: "quiet" }, `${run.dropped} earlier events are omitted.`),
       el("div", { class: "calls" }, run.events.map(line)),
     );
   }

@@ -31,7 +31,7 @@ raftcheck.whatif = (() => {
     const deliver = (delays) => ofMessage(model, flight, "deliver", " after " + delays);
     const usual = hasArrived ? Math.round((t1 - t0) * 1e6) + "us" : "1ms";
     return [
-      hasArrived ? ["Lose it", ofMessage(model, flight, "lose")] : ["Deliver it", deliver(usual)],
+      hasArrived ? ["Drop it", ofMessage(model, flight, "lose")] : ["Deliver it", deliver(usual)],
       ["Deliver it after 100 ms", deliver("100ms")],
       ["after 1 s", deliver("1s")],
       ["twice", deliver(usual + " and 100ms")],
@@ -55,7 +55,7 @@ raftcheck.whatif = (() => {
     if (is.class === "no verdict") return ["warn", `No verdict: ${is.claim}.`];
     if (!was || was.property !== is.property)
       return ["bad", `${was ? "Another" : "A"} failure ends the run: ${is.property}.`];
-    if (was.at === is.at) return ["bad", `The same failure stays: ${is.property}.`];
+    if (was.at === is.at) return ["bad", `The same failure occurs: ${is.property}.`];
     const when = `${is.at > was.at ? "later" : "earlier"}, at ${seconds(is.at / ns)}`;
     return ["bad", `The failure at ${seconds(was.at / ns)} is gone. ${is.property} fails ${when}.`];
   }
@@ -89,7 +89,7 @@ raftcheck.whatif = (() => {
     const text = (e, other, run) => {
       if (e) return `${describe(e)} at ${seconds(e.at / ns)}`;
       const end = run.numbers.virtual_ns;
-      return `the run ${other.at > end ? "had ended" : "has no further one until it ends"} at ${seconds(end / ns)}`;
+      return `the run ${other.at > end ? "had ended" : "has none before it ends"} at ${seconds(end / ns)}`;
     };
     for (let i = 0; i < Math.max(a.length, b.length); i++) {
       if (key(a[i]) === key(b[i])) continue;
@@ -170,7 +170,7 @@ raftcheck.whatif = (() => {
         const parts = difference(runs, () => true);
         if (runs[0].numbers.trace !== run.numbers.trace || parts?.t < Math.min(...changes.map(parseFloat)) - 1e-6) {
           const warning =
-            "This run does not repeat, so a difference may have other causes than your change. " +
+            "This run is not reproducible, so a difference may not be due to your change. " +
             "Has the code changed? For Go code, use raftcheck exact.";
           title.after(el("p", { class: "bad" }, warning));
         }
@@ -183,7 +183,7 @@ raftcheck.whatif = (() => {
         const leader = difference([before, runs[1]], (e) => e.leader, name);
         const line = (label, found) => (found ? el("p", {}, el("b", {}, `${label}: `), found.text) : "");
         card.append(
-          parts ? line("The runs part here", parts) : "The runs have the same events.",
+          parts ? line("The runs diverge here", parts) : "The runs have the same events.",
           line("First message that differs", message),
           line("First leader that differs", leader),
         );
@@ -195,7 +195,7 @@ raftcheck.whatif = (() => {
         title.textContent =
           error.cause === badChanges
             ? "Write each change with its time, as in 0.9s: crash 1."
-            : "The run could not be repeated.";
+            : "The run could not be replayed.";
         failed(error);
       }
     }

@@ -110,7 +110,7 @@ func TestNoInvalidMessage(t *testing.T) {
 	b := open(t, f)
 	b.openRun(0)
 	require.NotContains(t, get[string](b, `document.querySelector(".card").innerText`), "invalid message")
-	require.Regexp(t, `(\d+) of (\d+) messages were understood; all of them are valid`,
+	require.Regexp(t, `(\d+) of (\d+) messages were decoded; all of them are valid`,
 		get[string](b, `document.body.innerText`))
 	require.NotContains(t, get[string](b, `document.querySelector(".bar").innerText`), "invalid message")
 
@@ -118,7 +118,7 @@ func TestNoInvalidMessage(t *testing.T) {
 	b = open(t, f)
 	b.openRun(0)
 	require.Contains(t, get[string](b, `document.body.innerText`),
-		"3 of 400 messages were understood, and no rule has checked the others.")
+		"3 of 400 messages were decoded; the others were not checked.")
 	require.Contains(t, get[string](b, `document.querySelector(".states").innerText`), "\t?\t",
 		"the logs are not known")
 }
@@ -155,7 +155,7 @@ func TestMomentOfFailure(t *testing.T) {
 	b.press("m")
 	requireMomentInView()
 	b.press("0")
-	b.click("⚑ The moment it broke")
+	b.click("⚑ Point of failure")
 	requireMomentInView()
 }
 

@@ -47,7 +47,7 @@ func TestLastProgress(t *testing.T) {
 		rules.ElectionLiveness: `replica \d becomes leader of term 1`,
 		rules.CommitLiveness:   `replica \d applies index 2`,
 		rules.CatchUpLiveness:  `replica 2 applies index 1`,
-		rules.ServiceLiveness:  `client 7 calls get\(x\) in vain`,
+		rules.ServiceLiveness:  `client 7 calls get\(x\), which fails`,
 	} {
 		t.Run(string(property), func(t *testing.T) {
 			f := stalled(t, property)
@@ -297,7 +297,7 @@ func TestOverview(t *testing.T) {
 	b.screenshot("report-overview")
 	b.requireOnScreen("canvas")
 	require.Zero(t, get[int](b, `raftcheck.current.flightsInView()`))
-	require.Len(t, b.find(fmt.Sprintf(`^(%d failed|%d unknown|[\d,]+ answered|10 ms|replica down|links cut)$`,
+	require.Len(t, b.find(fmt.Sprintf(`^(%d failed|%d unknown|[\d,]+ answered|10 ms|replica down|partition)$`,
 		outcomes[checker.NeverHappened], outcomes[checker.Unknown])), 6)
 	require.Equal(t, len(f.Operations), get[int](b, `raftcheck.current.boxes().filter(b => b.item.operation).length`))
 	b.clickItem("raftcheck.current", `item.operation?.outcome === "done"`)

@@ -99,12 +99,12 @@ func TestWhatIf(t *testing.T) {
 		b.requireOnScreen(selector)
 	}
 	b.screenshot("whatif")
-	require.Contains(t, text, "The runs part here: in the original, replica 1 crashes at")
+	require.Contains(t, text, "The runs diverge here: in the original, replica 1 crashes at")
 	require.Regexp(t, `replica 1 sends "granted T2" to 2 at \S+ Now replica 1 sends "refused T2" to 2`, text)
 	require.Regexp(t, `in the original, the run had ended at \S+ Now replica \d leads term 3`, text)
 	require.Regexp(t, `^The failure at \S+ is gone. One Vote fails later`, text,
 		"the scenario crashes a voter in each round")
-	require.NotContains(t, text, "does not repeat")
+	require.NotContains(t, text, "is not reproducible")
 	require.Regexp(t, `Replay:\sgo run .* replay .* '-change=\S+: skip crash \[1\]'`,
 		get[string](b, `document.querySelector(".changed").innerText`))
 
@@ -123,7 +123,7 @@ func TestWhatIf(t *testing.T) {
 		{"0.5s: crash 2", "No verdict: after a change"},
 		{"0.5s: lose 1->1", "An earlier change may have moved it"},
 		{"crash 1", "Write each change with its time"},
-		{"0.95s: cut 0->2", "The same failure stays: One Vote."},
+		{"0.95s: cut 0->2", "The same failure occurs: One Vote."},
 	} {
 		b.do(chromedp.Evaluate[chromedp.Void](`document.querySelector(".whatif input").select()`))
 		b.press(c[0] + kb.Enter)

@@ -42,7 +42,7 @@ func Report(f *runfile.File, more ...Section) string {
 		fmt.Fprintf(&b, "## First invalid message\n\n%s", invalidMessage(s, f.Failure))
 	}
 	if slices.ContainsFunc(f.Events, func(e runfile.Event) bool { return e.Kind == trace.Called }) {
-		fmt.Fprintf(&b, "## Last calls and system calls\n\n%s", block(lastCalls(f)))
+		fmt.Fprintf(&b, "## Last store calls and syscalls\n\n%s", block(lastCalls(f)))
 	} else {
 		fmt.Fprintf(&b, "## Replicas\n\n%s\n## Messages before and after\n\n%s", replicaTable(f), block(columns(f)))
 	}
@@ -59,7 +59,7 @@ func Report(f *runfile.File, more ...Section) string {
 	}
 
 	name := strings.TrimSpace(f.Implementation.Name + " " + f.Implementation.Version)
-	fmt.Fprintf(&b, "## Scenario\n\n%s (%s)\n\nThis command repeats the run of `%s`:\n\n%s", f.Claim, f.Paper,
+	fmt.Fprintf(&b, "## Scenario\n\n%s (%s)\n\nThis command reproduces the run of `%s`:\n\n%s", f.Claim, f.Paper,
 		strings.ReplaceAll(printable(name), "`", "'"), block(f.Replay))
 	return b.String()
 }
@@ -108,7 +108,7 @@ func block(text string) string {
 		for !utf8.RuneStart(text[cut]) {
 			cut--
 		}
-		text = text[:cut] + "\n… cut short"
+		text = text[:cut] + "\n… truncated"
 	}
 	fence := "```"
 	for _, run := range backticks.FindAllString(text, -1) {

@@ -158,7 +158,7 @@ func TestMarkdown(t *testing.T) {
 	for _, want := range []string{
 		"# s/Votes, seed 7: Election Safety violated at 0.012000s\n",
 		"Election Safety: one leader a term.\n\n```\n0 leads\n2 leads\n```",
-		"Votes last. (§5.2)\n\nThis command repeats the run of `my'raft 1`:\n\n```\ngo test -raft.seed=7\n```",
+		"Votes last. (§5.2)\n\nThis command reproduces the run of `my'raft 1`:\n\n```\ngo test -raft.seed=7\n```",
 		"one vote a term.\n\n```\nreplica 1 votes twice\n" +
 			"    0.002000s  1→0  granted T3  {granted T3}\n    0.009000s  1→2  granted T3  {granted T3}\n```",
 		"3 replicas, at 0.009000s:",
@@ -183,6 +183,6 @@ func TestMarkdownIsBounded(t *testing.T) {
 	issue := Report(f, Section{"Events", long}, Section{"schedule.json", "x" + strings.Repeat("é", maxBlock)})
 	require.Less(t, len(issue), 65_536)
 	require.True(t, strings.Contains(issue, "````\né```\n"), "a longer fence")
-	require.True(t, strings.Contains(issue, "\n… cut short\n````\n"), "its end")
+	require.True(t, strings.Contains(issue, "\n… truncated\n````\n"), "its end")
 	require.True(t, utf8.ValidString(issue))
 }

@@ -18,7 +18,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
-const usage = "raftcheck exact -- COMMAND [ARGUMENTS]   (such as go test ./...)"
+var help = cli.Help{
+	Usage: "raftcheck exact -- COMMAND [ARGUMENTS]",
+	About: `Runs a go command with a deterministic Go runtime. The seed then also decides
+select statements and map order, and virtual time advances while code waits for
+a mutex. Your Go installation is not changed.`,
+	Example: "raftcheck exact -- go test ./...",
+}
 
 // Main is the command raftcheck exact. It returns the exit code of the command that it runs,
 // or 2 if it cannot run the command.
@@ -29,7 +35,7 @@ func Main(ctx context.Context, args []string, stdout, stderr io.Writer) (exit in
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int, err error) {
 	flags := flag.NewFlagSet("exact", flag.ContinueOnError)
-	command, err := cli.ParseCommand(flags, args, usage, stdout)
+	command, err := cli.ParseCommand(flags, args, help, stdout)
 	if err != nil {
 		return 0, err
 	}
@@ -56,7 +62,7 @@ func runWith(ctx context.Context, args []string, stdout, stderr io.Writer) (exit
 		environ = append(environ, terminal.RelayVar+"="+relay)
 		defer terminal.ShowProgress(stderr, func() string {
 			text, _ := os.ReadFile(relay) // It exists after the first second of a test.
-			return cmp.Or(string(text), "go test is compiling, or runs tests without scenarios")
+			return cmp.Or(string(text), "go test is compiling, or running tests without scenarios")
 		})()
 	}
 	if args[0] == "go" {

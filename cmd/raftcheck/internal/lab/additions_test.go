@@ -125,7 +125,7 @@ func TestFormOfAnotherCourse(t *testing.T) {
 	require.Zero(t, exit, "%s%s", stdout, stderr)
 	require.Contains(t, stdout, " with 1 scenario.")
 	require.Contains(t, stdout, "Note: Make takes no Persister, so the Raft is tested as with -part B, "+
-		"without the rule Persist Before Reply. Also run -part A")
+		"ignoring Persist Before Reply.\nNote: Also run -part A")
 
 	_, _, stderr = lab(t, dir, "-run", "persistence/")
 	require.Contains(t, stderr, "as with -part B: -run persistence/ matches no scenario")

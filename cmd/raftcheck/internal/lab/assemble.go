@@ -273,8 +273,8 @@ func (m *module) writeGoMod() error {
 	goMod, err := os.ReadFile(filepath.Join(launch.Source(), "go.mod"))
 	sums, unread := os.ReadFile(filepath.Join(launch.Source(), "go.sum"))
 	if err := errors.Join(err, unread); err != nil {
-		return fmt.Errorf("raftcheck needs its own source to build the checkout with. "+
-			"Run go install in a clone, and keep the clone: %w", err)
+		return fmt.Errorf("raftcheck needs its own source code to build your lab. Run go install in a clone, "+
+			"and keep the clone: %w", err)
 	}
 	var text strings.Builder
 	text.WriteString(strings.Replace(string(goMod), "module "+project.Module, "module "+modulePath, 1))

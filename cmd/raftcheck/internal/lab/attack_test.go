@@ -58,7 +58,7 @@ func TestFilesThatAreLeftOut(t *testing.T) {
 
 	require.NoError(t, os.Truncate(filepath.Join(raft, "race.go"), 1<<40))
 	_, err = detect(dir, true)
-	require.ErrorContains(t, err, "race.go: it has 1099511 MB, which is too large for a Go file")
+	require.ErrorContains(t, err, "race.go: it is 1099511 MB, which is too large for a Go file")
 }
 
 // TestOtherSubmissions tests submissions that name files of another one.
@@ -71,7 +71,7 @@ func TestOtherSubmissions(t *testing.T) {
 		require.NoError(t, os.Symlink(filepath.Join(other, link), name))
 		_, err := detect(dir, true)
 		require.ErrorContains(t, err,
-			fmt.Sprintf("is a link, or below a link, that leads out of %s. Copy what it names to this place", dir),
+			fmt.Sprintf("a symbolic link that leads out of %s. Replace the link with a copy of its target", dir),
 			link)
 	}
 

@@ -180,7 +180,7 @@ func TestShrunkLineOfAService(t *testing.T) {
 	replaceIn(t, filepath.Join(dir, "src", "kvraft", "server.go"), "	if !isLeader {\n",
 		"	if reply.OK, reply.Value = isLeader && args.Kind == \"Get\", kv.State.(*Store).Data[args.Key]; "+
 			"!isLeader || reply.OK {\n")
-	_, r, _ := catch(t, built(t, dir), "kv/Swarm", "(?s)Linearizability.*has fewer faults")
+	_, r, _ := catch(t, built(t, dir), "kv/Swarm", "(?s)Linearizability.*for a run with fewer faults")
 	shrunk, err := runfile.Read(filepath.Join(filepath.Dir(r.Runs[0].Report), runfile.ShrunkDir, runfile.Name))
 	require.NoError(t, err)
 
@@ -216,7 +216,7 @@ func TestPartA(t *testing.T) {
 	target := built(t, dir, "-part", "A")
 	r, stdout := execute(t, target, "-part", "A")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
-	require.Regexp(t, `passed: 12 of 12 scenarios passed, \d+ skipped \(no .*parts after A`, stdout)
+	require.Regexp(t, `passed: 12 of 12 scenarios passed, \d+ skipped \(missing: .*parts after A`, stdout)
 
 	for bug, run := range map[string]string{
 		"terms of replies": "StaleHeartbeats", "old votes": "VotesOfEarlierTerms",

@@ -101,7 +101,8 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	}
 	if further := c.furtherParams(); len(further) > 0 && !strings.HasPrefix(further[0], "...") {
 		notes = append(notes,
-			fmt.Sprintf("Make has more parameters than in the labs (%s). They are zero.", strings.Join(further, ", ")))
+			fmt.Sprintf("Make has more parameters than in the labs (%s), so raftcheck passes zero values for them.",
+				strings.Join(further, ", ")))
 	}
 	if b.toolchain.Note != "" {
 		notes = append(notes, b.toolchain.Note)
@@ -222,10 +223,10 @@ func (b *builder) examine(ctx context.Context, c *checkout) (fit glue.Fit, err e
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return fit, fmt.Errorf("the test binary hangs for %v before main starts: "+
-			"look for an init function or a package variable that waits", timeout)
+			"look for an init function or a variable initializer that blocks", timeout)
 	case unread != nil && (err == nil || errors.As(err, &exit)):
 		return fit, fmt.Errorf("the test binary ended before the tests started, "+
-			"in an init function or while a package variable was set: %v\n%s", command.ProcessState, output)
+			"in an init function or a variable initializer: %v\n%s", command.ProcessState, output)
 	case unread != nil:
 		return fit, errors.Join(err, unread)
 	}

@@ -128,8 +128,8 @@ func findRaft(asked string) (dir string, err error) {
 		if err := checkNotRenamed(asked); err != nil {
 			return "", err
 		}
-		return "", fmt.Errorf("no lab's Raft in %s: looked for a Go file that declares "+
-			"func Make(peers []*labrpc.ClientEnd, me int, persister, applyCh) in %s, and below; the directory has %s",
+		return "", fmt.Errorf("no Raft lab found in %s: looked for a Go file that declares func Make(peers "+
+			"[]*labrpc.ClientEnd, me int, persister, applyCh) in %s, and below; the directory has %s",
 			asked, strings.Join(looked, ", "), entries(asked))
 	case len(below) == 1:
 		return below[0], nil
@@ -249,8 +249,7 @@ func (c *checkout) readMake() error {
 	}
 	if !fits {
 		return fmt.Errorf("%s: expected func Make([]*labrpc.ClientEnd, int, *Persister, chan ApplyMsg) *Raft, "+
-			"with the types' packages as in any year's lab and perhaps more parameters, of basic types or variadic; "+
-			"found func Make(%s) (%s)",
+			"optionally with extra parameters that are variadic or of basic types; found func Make(%s) (%s)",
 			c.raftDir(), strings.Join(params, ", "), strings.Join(results, ", "))
 	}
 	c.rpc = c.packageOf(params[0], s)

@@ -22,9 +22,9 @@ func TestUnusableCheckoutsAreExplained(t *testing.T) {
 	}{
 		{"no such directory", filepath.Join(empty, "none"), `raftcheck lab: there is no directory .*/none\n$`},
 		{"nothing there", empty,
-			`raftcheck lab: no lab's Raft in .*: looked for a Go file that declares func Make\(.*\) in .*/raft1, ` +
+			`raftcheck lab: no Raft lab found in .*: looked for a Go file that declares func Make\(.*\) in .*/raft1, ` +
 				`.*/src/raft, .*, and below; the directory has nothing in it\n`},
-		{"something else there", "../../../../adapters/lab/glue", `no lab's Raft in .*; the directory has fit\.go, .*`},
+		{"something else there", "../../../../adapters/lab/glue", `lab found in .*; the directory has fit\.go, .*`},
 		{"no Make", checkoutOf(t, "2024", "func Make(", "func New("),
 			`src/raft/raft\.go:\d+:1: expected the Raft's constructor to be named Make, .* found func New\. Rename`},
 		{"a parameter too few", checkoutOf(t, "2024", "me int, persister", "persister", "me: me, ", ""),
@@ -45,7 +45,7 @@ func TestUnusableCheckoutsAreExplained(t *testing.T) {
 				`exit status 1\n# 6\.5840/raft\n.*/a student's lab/src/raft/raft\.go:\d+:\d+: r\.roll undefined`},
 		{"a method of its own Persister", checkoutOf(t, "2024", "r.persister.Save(", "r.persister.SaveAll("),
 			`SaveAll undefined ` +
-				`.*\n\(raftcheck replaces the checkout's Persister by its own\. It keeps methods .*\)\n$`},
+				`.*\n\(raftcheck replaces the checkout's Persister with its own, keeping the methods .*\)\n$`},
 		{"no GetState", checkoutOf(t, "2024", "GetState() (term int", "State() (term int"),
 			`.*/src/raft: expected \*raft\.Raft, which Make returns, to have the method GetState\(\) \(int, bool\); ` +
 				`found .*Kill\(\).*, Start\(interface \{\}\) \(int, int, bool\)`},
@@ -88,11 +88,11 @@ func TestWrongArgumentsAreExplained(t *testing.T) {
 		args []string
 		says string
 	}{
-		{nil, "expected one directory, that of a lab checkout, got 0\nusage: raftcheck lab "},
+		{nil, "expected one directory with your lab, got 0\nusage: raftcheck lab "},
 		{[]string{"testdata/2024", "-part", "C"},
 			`-part must be A or B, got "C"; for later parts, -run selects suites`},
 		{[]string{"-part", "A", "testdata/2024", "-run", "reads/"}, "-run reads/ matches no scenario; " +
-			"docs/scenarios.md lists them (-part leaves only scenarios of the suites election and agreement)"},
+			"docs/scenarios.md lists them (-part selects only scenarios from the election and agreement suites)"},
 	} {
 		var stdout, stderr bytes.Buffer
 		require.Equal(t, cli.NotChecked, Main(t.Context(), c.args, &stdout, &stderr))
@@ -262,7 +262,7 @@ func TestUntestedPackagesAreNamed(t *testing.T) {
 	require.Empty(t, untested("testdata/2024"))
 	require.Empty(t, untested("testdata/2026"))
 
-	const note = "These packages of the checkout are not tested: "
+	const note = "These packages are not tested: "
 	dir := checkoutOf(t, "2024")
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "src", "shardkv")))
 	for _, pkg := range []string{"mr", "main", "mrapps"} {
@@ -274,5 +274,5 @@ func TestUntestedPackagesAreNamed(t *testing.T) {
 	writeFile(t, filepath.Join(dir, "src", "kvraft1", "rsm", "rsm.go"), "package rsm")
 	writeFile(t, filepath.Join(dir, "src", "kvraft1", "uses.go"), "package kvraft\nimport _ \"6.5840/kvraft1/rsm\"")
 	writeFile(t, filepath.Join(dir, "src", "kvsrv1", "lock", "lock.go"), "package lock\nfunc (l *Lock) Acquire() {}")
-	require.Equal(t, []string{note + "kvraft1/rsm (except as a part of a server), kvsrv1/lock."}, untested(dir))
+	require.Equal(t, []string{note + "kvraft1/rsm (except as part of a server), kvsrv1/lock."}, untested(dir))
 }

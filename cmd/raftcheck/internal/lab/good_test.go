@@ -123,7 +123,7 @@ func (p *Persister) ReadSnapshot() []byte  { return p.snapshot }
 	r, stdout := execute(t, built(t, dir, "-run", scenarios), "-run", scenarios)
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
 	require.Len(t, r.Runs, 4, stdout)
-	require.Contains(t, stdout, "Note: Make has more parameters than in the labs (int). They are zero.\n")
+	require.Contains(t, stdout, "Note: Make has more parameters than in the labs (int), so raftcheck passes")
 }
 
 // TestServiceHandlesOneMessage tests a Raft that relies on the order of the lab's tester:

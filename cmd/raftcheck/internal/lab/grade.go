@@ -211,7 +211,7 @@ func (p *part) entry(points float64) entry {
 	e.Output = fmt.Sprintf("%.1f of %.1f points: %d of %d scenarios passed",
 		score, points, p.passed, p.scenarios())
 	if p.notReached > 0 {
-		e.Output += fmt.Sprintf(", %d did not reach their situation", p.notReached)
+		e.Output += fmt.Sprintf(", %d did not reach their target state", p.notReached)
 	}
 	if p.undecided > 0 {
 		e.Output += fmt.Sprintf(", %d had no verdict and should be graded again", p.undecided)
@@ -236,8 +236,8 @@ func (e exam) write(dir string, r *results.Results) error {
 	}
 	var summary strings.Builder
 	if len(e.unassigned) > 0 {
-		fmt.Fprintf(&summary, "Not graded, because the checkout has the form of a year without these parts: %s. "+
-			"Use -run to choose the parts yourself.\n", strings.Join(e.unassigned, ", "))
+		fmt.Fprintf(&summary, "Not graded, because the checkout looks like a year of the lab without these parts: "+
+			"%s. Use -run to choose the parts yourself.\n", strings.Join(e.unassigned, ", "))
 	}
 	r.WriteSummary(&summary)
 	g := grade{Output: summary.String(), Tests: []entry{}}

@@ -43,7 +43,13 @@ import (
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
 
-const usage = "raftcheck lab [flags] DIRECTORY   (such as ~/6.5840/src)"
+var help = cli.Help{
+	Usage: "raftcheck lab [flags] DIRECTORY",
+	About: `Tests the Raft and the key-value servers in a checkout of the MIT 6.824 or
+6.5840 labs, with crashes and network faults. It detects which parts you have
+written, and does not change your files.`,
+	Example: "raftcheck lab ~/6.5840/src",
+}
 
 // moreTime is the time for further seeds after a pass. A scenario shows many bugs only with some of its seeds.
 const moreTime = 30 * time.Second
@@ -84,24 +90,25 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	o.Extra = moreTime
 	o.Define(flags)
 	o.Services = true
-	flags.StringVar(&o.part, "part", "", "`PART` of the lab: run only what a Raft can do after part A or part B")
+	flags.StringVar(&o.part, "part", "", "test only up to this `PART` of the lab: A (elections) or B (log replication)")
 	flags.BoolVar(&o.all, "all", false, "run all scenarios; otherwise a failing test stops after about 30 seconds")
-	flags.BoolVar(&o.race, "race", false, "build with the race detector; a race is a failure")
-	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results")
+	flags.BoolVar(&o.race, "race", false, "build with the race detector, and fail on any data race")
+	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results directory")
 	flags.BoolVar(&o.grade, "grade", false, "write a score to results.json, and run the code in a sandbox")
-	flags.BoolVar(&o.container, "container", false, "this is a container, so -grade needs no sandbox")
-	dirs, err := cli.Parse(flags, args, usage, stdout)
+	flags.BoolVar(&o.container, "container", false,
+		"skip the sandbox of -grade, because raftcheck is already running in a container")
+	dirs, err := cli.Parse(flags, args, help, stdout)
 	if err != nil {
 		return o, err
 	}
 	switch {
 	case len(dirs) != 1:
-		return o, fmt.Errorf("expected one directory, that of a lab checkout, got %d\nusage: %s", len(dirs), usage)
+		return o, fmt.Errorf("expected one directory with your lab, got %d\nusage: %s", len(dirs), help.Usage)
 	case o.part != "" && o.part != partA && o.part != partB:
 		return o, fmt.Errorf(
 			"-part must be A or B, got %q; for later parts, -run selects suites, such as -run agreement/", o.part)
 	case o.container && !o.grade:
-		return o, errors.New("-container has a meaning only with -grade")
+		return o, errors.New("-container can only be used with -grade")
 	case o.grade && (o.For != 0 || o.Shard.Of > 0):
 		return o, errors.New("-grade cannot use -for or -shard: a grade must not depend on the machine. Use -seeds")
 	case o.grade && o.IsSet("seeds") && o.Seeds == 0:
@@ -113,8 +120,8 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	case o.grade && machine.ErrUnsupported != nil:
 		return o, errors.New("-grade needs Linux with amd64 or arm64. Run raftcheck in a container, and add -container")
 	case o.grade && !o.container && !hasSandbox():
-		return o, errors.New("-grade needs a sandbox, but the command bwrap is missing or does not work here. " +
-			"Install bubblewrap. Or run raftcheck in a container without secrets, and add -container")
+		return o, errors.New("-grade needs a sandbox, but bwrap is missing or does not work here. " +
+			"Install bubblewrap, or run raftcheck in a container without secrets and add -container")
 	}
 	o.dir, err = filepath.Abs(dirs[0])
 	if err != nil {
@@ -164,7 +171,7 @@ func (o *options) laterScenarios() (skipped []results.Skipped, err error) {
 // explainPart adds to an error about the choice of scenarios.
 func (o *options) explainPart(err error) error {
 	if err != nil && o.part != "" {
-		return fmt.Errorf("%w (-part leaves only scenarios of the suites election and agreement)", err)
+		return fmt.Errorf("%w (-part selects only scenarios from the election and agreement suites)", err)
 	}
 	return err
 }
@@ -177,9 +184,9 @@ func (o *options) adaptTo(c *checkout) (notes []string, err error) {
 		o.part = part
 		o.isPartFound = true
 		o.Options = o.Ignoring(rules.PersistBeforeReply)
-		notes = []string{fmt.Sprintf("%s, without the rule %s.", note, rules.PersistBeforeReply)}
+		notes = []string{fmt.Sprintf("%s, ignoring %s.", note, rules.PersistBeforeReply)}
 		if part == partB {
-			notes[0] += " Also run -part A, which has other elections."
+			notes = append(notes, "Also run -part A, which tests elections in different ways.")
 		}
 		if err := o.explainPart(o.Choose(o.isInPart)); err != nil {
 			return nil, fmt.Errorf("%s: %w", note, err)
@@ -257,7 +264,8 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	notes = slices.Concat(notes, more, c.untested(b.dir))
 	exists := func(*ast.FuncDecl) bool { return true }
 	if c.hasMethod("InstallSnapshot", exists) && !c.hasMethod("Snapshot", exists) {
-		notes = append(notes, "Only a key-value server can test the snapshots: the Raft has no method Snapshot.")
+		notes = append(notes,
+			"The Raft has no Snapshot method, so snapshots can only be tested through a key-value server.")
 	}
 	services := map[string]raftiface.Implementation{}
 	tested := []string{c.raftDir()}

@@ -139,7 +139,7 @@ func (c *checkout) missing(suite string) string {
 		what = "lock"
 		dirs = lockDirs
 	case shards.Suite.Name:
-		what = "key-value server with shards"
+		what = "sharded key-value server"
 		dirs = shardDirs
 	}
 	return fmt.Sprintf("The checkout has no %s: there is no package %s beside %s",

@@ -228,7 +228,7 @@ func TestCheckoutsWithoutShards(t *testing.T) {
 			replaceIn(t, filepath.Join(dir, "src", filepath.FromSlash(c.file)), c.old, c.new)
 			exit, _, stderr := lab(t, dir, "-run", "shards/")
 			require.Equal(t, 2, exit)
-			require.Regexp(t, "nothing to test. The key-value server with shards in (src/)?"+c.problem, stderr)
+			require.Regexp(t, "nothing to test. The sharded key-value server in (src/)?"+c.problem, stderr)
 		})
 	}
 }

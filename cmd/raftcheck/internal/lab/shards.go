@@ -17,7 +17,7 @@ var (
 
 // findShards returns the sharded key-value server beside the Raft.
 func (c *checkout) findShards() *service {
-	s := &service{suite: shards.Suite.Name, what: "key-value server with shards"}
+	s := &service{suite: shards.Suite.Name, what: "sharded key-value server"}
 	clients, found, err := c.findPackage(shardDirs...)
 	s.pkg = clients.name
 	if !found {

@@ -60,7 +60,7 @@ func readSources(top, dir string) (sources []source, err error) {
 		case !info.Mode().IsRegular():
 			continue
 		case info.Size() > maxSource:
-			err = fmt.Errorf("it has %d MB, which is too large for a Go file", info.Size()/1e6)
+			err = fmt.Errorf("it is %d MB, which is too large for a Go file", info.Size()/1e6)
 		default:
 			s.data, err = root.ReadFile(filepath.Join(below, name))
 		}
@@ -88,7 +88,8 @@ func readSources(top, dir string) (sources []source, err error) {
 // explainLink adds to an error what to do if a name leads out of the directory top.
 func explainLink(err error, name, top string) error {
 	if strings.Contains(err.Error(), "path escapes from parent") {
-		return fmt.Errorf("%s is a link, or below a link, that leads out of %s. Copy what it names to this place",
+		return fmt.Errorf(
+			"%s is reached through a symbolic link that leads out of %s. Replace the link with a copy of its target",
 			name, top)
 	}
 	return fmt.Errorf("%s: %w", name, err)

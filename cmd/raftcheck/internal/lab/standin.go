@@ -213,11 +213,11 @@ func (c *checkout) hint(output []byte) string {
 	case c.graded && strings.Contains(string(output), "is not in std") && project.FindAbove(c.root, "go.work") != "":
 		return "\n(-grade does not use go.work. Move the packages that you import into the module of the lab.)"
 	case member != nil:
-		return "\n(raftcheck replaces the checkout's " + string(member[1]) + " by its own. It keeps methods that you " +
-			"have added, but no fields. Move such fields to your own types, and use the methods of the lab.)"
+		return "\n(raftcheck replaces the checkout's " + string(member[1]) + " with its own, keeping the methods " +
+			"that you added but not the fields. Move such fields to your own types, and use the lab's methods.)"
 	case call != nil:
-		return "\n(raftcheck replaces the checkout's labrpc and Persister by its own. " +
-			"Call " + string(call[1]) + " with the parameters of the lab, and give your version another name.)"
+		return "\n(raftcheck replaces the checkout's labrpc and Persister with its own. " +
+			"Call " + string(call[1]) + " with its original parameters, and give your version another name.)"
 	case name != nil:
 		if file := c.labFileWith(string(name[1])); file != "" {
 			return "\n(raftcheck replaces the lab's tester, and " + string(name[1]) + " in " + file +

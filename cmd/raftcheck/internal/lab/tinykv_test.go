@@ -19,9 +19,9 @@ func TestTinyKV(t *testing.T) {
 	if testenv.IsLong(t) {
 		scenarios = "snapshot/"
 	}
-	r, stdout := execute(t, built(t, filepath.Join("testdata", "tinykv")), "-run", scenarios)
+	r, stdout := execute(t, built(t, filepath.Join("testdata", "tinykv")), "-v", "-run", scenarios)
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
-	require.Contains(t, stdout, "all message rules were on")
+	require.Contains(t, stdout, "all protocol invariants were checked")
 
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))

@@ -32,12 +32,12 @@ func (c *checkout) untested(module string) (notes []string) {
 			case !hasCode(module, pkg):
 				names = append(names, dir)
 			case path.Base(dir) == "rsm":
-				names = append(names, dir+" (except as a part of a server)")
+				names = append(names, dir+" (except as part of a server)")
 			}
 		}
 	}
 	if names == nil {
 		return nil
 	}
-	return []string{"These packages of the checkout are not tested: " + strings.Join(names, ", ") + "."}
+	return []string{"These packages are not tested: " + strings.Join(names, ", ") + "."}
 }

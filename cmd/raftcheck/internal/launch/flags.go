@@ -32,6 +32,8 @@ import (
 type Flags struct {
 	cli.Selection
 	Out string // the directory for results; "" for a new temporary directory
+	// Verbose is the flag -v.
+	Verbose bool
 	worker.Options
 
 	// Services adds the suites for services to those that users can choose from.
@@ -57,6 +59,7 @@ type Flags struct {
 func (f *Flags) Define(flags *flag.FlagSet) {
 	f.Selection.Define(flags)
 	flags.StringVar(&f.Out, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
+	flags.BoolVar(&f.Verbose, "v", false, cli.VerboseUsage)
 	f.Options.Define(flags, "")
 }
 
@@ -114,7 +117,7 @@ func (f *Flags) idleRegressions(r *results.Results) []results.Line {
 func (f *Flags) checkSeeds() error {
 	isOneRun := f.Schedule != "" || f.Change != ""
 	if isOneRun && f.For != 0 {
-		return errors.New("-for runs further seeds, so it excludes -schedule and -change, which are for one run")
+		return errors.New("-for cannot be combined with -schedule or -change, which describe a single run")
 	}
 	if (isOneRun || f.OneSeed) && !f.IsSet("seeds") {
 		f.Seeds = 1

@@ -44,8 +44,8 @@ type Target struct {
 	OwnDir bool
 	// Coverage, if not nil, has the directory for the counters of the processes, and the files to report.
 	Coverage *coverage.Report
-	// Verbose runs the seeds one after the other, and prints what the processes print.
-	Verbose bool
+	// ShowsOutput runs the seeds one after the other, and prints what the processes print.
+	ShowsOutput bool
 
 	// Graded makes the result of each scenario independent of other scenarios, and of the number of processors.
 	Graded bool
@@ -93,6 +93,7 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 		return cli.NotChecked, err
 	}
 	e.reporter.dir = f.Out
+	e.reporter.verbose = f.Verbose
 	tasks = slices.DeleteFunc(tasks, func(t task) bool { // users count only the scenarios that run
 		skipped := e.skipped(t)
 		if skipped != nil {
@@ -114,7 +115,7 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 	if err := errors.Join(err, unread); err != nil {
 		return cli.NotChecked, err
 	}
-	return cli.Exit(r.Verdict()), summarize(f.Out, r, stdout)
+	return cli.Exit(r.Verdict()), f.summarize(r, stdout)
 }
 
 // runMore runs further seeds if there is time for them.
@@ -122,7 +123,7 @@ func (e *execution) runMore(ctx context.Context, spent time.Duration) error {
 	if ctx.Err() != nil {
 		return nil
 	}
-	return e.flags.RunMore(e.flags.Out, spent, e.reporter, func(each time.Duration) error {
+	return e.flags.RunMore(e.flags.Out, spent, os.Stderr, func(each time.Duration) error {
 		tasks, err := e.tasks(each)
 		tasks = slices.DeleteFunc(tasks, func(t task) bool { return e.skipped(t) != nil })
 		e.runAll(ctx, tasks)
@@ -130,19 +131,24 @@ func (e *execution) runMore(ctx context.Context, spent time.Duration) error {
 	})
 }
 
-// summarize writes the table and the page to files in dir, and prints the last lines.
-func summarize(dir string, r *results.Results, stdout io.Writer) error {
-	var table strings.Builder
-	r.WriteTable(&table)
-	if err := os.WriteFile(filepath.Join(dir, results.TableName), []byte(table.String()), 0o666); err != nil {
+// summarize writes the table and the HTML report to the results directory, and prints the last lines.
+func (f *Flags) summarize(r *results.Results, stdout io.Writer) error {
+	if err := r.SaveTable(f.Out); err != nil {
 		return err
 	}
-	page := filepath.Join(dir, results.HTMLName)
+	page := filepath.Join(f.Out, results.HTMLName)
 	if err := report.Write(page, r); err != nil {
 		return err
 	}
-	fmt.Fprintln(stdout)
-	return r.Print(stdout, "Page with timelines: "+page+" (all scenarios are also in "+results.TableName+")")
+
+	if f.Verbose {
+		var table strings.Builder
+		r.WriteTable(&table)
+		terminal.Println(stdout, table.String())
+	} else if r.Verdict() != results.Passed {
+		fmt.Fprintln(stdout)
+	}
+	return r.Print(stdout, results.PrintOptions{Report: page, Verbose: f.Verbose})
 }
 
 // An execution is a call of [Flags.Execute].
@@ -169,7 +175,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 
 		ResultsOnly: e.target.Graded, WithoutRules: e.target.Graded,
 	}
-	if e.target.Verbose || e.target.Graded { // The seeds that share a worker must not depend on the processors.
+	if e.target.ShowsOutput || e.target.Graded { // The seeds that share a worker must not depend on the processors.
 		plan.Processes = 1
 	}
 	plan.Request, err = saved.Requested()
@@ -258,7 +264,7 @@ func (e *execution) workers() (w driver.Workers) {
 	if e.target.OwnDir {
 		w.TempDir = e.temp.Dir
 	}
-	if e.target.Verbose {
+	if e.target.ShowsOutput {
 		w.Output = e.reporter
 	}
 	return w
@@ -267,7 +273,7 @@ func (e *execution) workers() (w driver.Workers) {
 // runAll runs tasks of any suites at the same time, so that all processors work until the end.
 func (e *execution) runAll(ctx context.Context, tasks []task) {
 	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
-	if e.target.Verbose {
+	if e.target.ShowsOutput {
 		slots = make(chan struct{}, 1)
 	}
 	var running sync.WaitGroup
@@ -308,7 +314,10 @@ func (e *execution) finish(ctx context.Context, total int) (*results.Results, er
 	for _, skipped := range e.target.Skipped {
 		lines = append(lines, results.Line{Skipped: &skipped})
 	}
-	for _, note := range slices.Concat(e.target.Notes(r), e.reportCoverage(ctx, r)) {
+	for _, note := range e.reportCoverage(ctx, r) {
+		lines = append(lines, results.Line{Note: note, Priority: results.Requested})
+	}
+	for _, note := range e.target.Notes(r) {
 		lines = append(lines, results.Line{Note: note})
 	}
 	if err := results.Append(e.flags.Out, lines...); err != nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +28,7 @@ func all(scenario.Scenario) bool { return true }
 func parse(t *testing.T, args ...string) (f *Flags, rest []string) {
 	f, flags := new(Flags), flag.NewFlagSet("test", flag.ContinueOnError)
 	f.Define(flags)
-	rest, err := cli.Parse(flags, args, "test", io.Discard)
+	rest, err := cli.Parse(flags, args, cli.Help{}, io.Discard)
 	require.NoError(t, err)
 	return f, rest
 }
@@ -62,10 +63,10 @@ func TestWrongFlags(t *testing.T) {
 	require.NoError(t, os.WriteFile(damaged, []byte(`{"schema": "raftcheck/schedule/1", "replicas": 1000000}`), 0o666))
 	const good = "../../../../suites/chaos/testdata/regressions/snapshot-forgotten.json"
 	for _, c := range []struct{ args, says string }{
-		{"-seeds 3 -for 1s", "-for and -seeds exclude each other"},
-		{"-schedule " + good + " -for 1s", "excludes -schedule and -change"},
+		{"-seeds 3 -for 1s", "-for cannot be combined with -seeds"},
+		{"-schedule " + good + " -for 1s", "with -schedule or -change"},
 		{"-seed 18446744073709551615", "-seeds: want seeds below 2^64"},
-		{"-ignore Vote", `-ignore: want message rules such as "One Vote", got "Vote"`},
+		{"-ignore Vote", `-ignore: want protocol invariants such as "One Vote", got "Vote"`},
 		{"-change 1s:heal -seeds 2", "-change: want one seed, got 2"},
 		{"-schedule none.json", "-schedule: open none.json: "},
 		{"-schedule " + damaged, "replicas is 1000000, want "},
@@ -149,7 +150,7 @@ func TestWorkerCannotChooseItsCommand(t *testing.T) {
 }
 
 func TestEarlyStop(t *testing.T) {
-	exit, out := execute(t, Target{Verbose: true}, "exit 3", "-run", "election/|agreement/BasicAgree")
+	exit, out := execute(t, Target{ShowsOutput: true}, "exit 3", "-run", "election/|agreement/BasicAgree")
 	require.Equal(t, cli.Failed, exit, out)
 	require.Regexp(t, `Left out, because the first 3 runs all failed in the same way: election/.* and \d+ more`, out)
 	require.Equal(t, 1, strings.Count(out, "Left out"), "one line is for all suites")
@@ -157,7 +158,7 @@ func TestEarlyStop(t *testing.T) {
 }
 
 func TestFailingTime(t *testing.T) {
-	target := Target{Verbose: true, FailingTime: time.Nanosecond}
+	target := Target{ShowsOutput: true, FailingTime: time.Nanosecond}
 	const secondHangs = `case "$RAFTCHECK_JOB" in *BasicAgree*) exit 3;; *) exec sleep 1000; esac`
 	exit, out := execute(t, target, secondHangs, "-run", "agreement/BasicAgree|agreement/Count")
 	require.Equal(t, cli.Failed, exit, out)
@@ -171,6 +172,30 @@ func TestCostsNameNoOption(t *testing.T) {
 	script := answer(`,"Last":true,"failure":{"property":"Efficiency"}`)
 	_, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")
 	require.Contains(t, out, "Note: performance warning, not a failure")
+}
+
+func TestPassIsShortUnlessVerbose(t *testing.T) {
+	script := answer(`,"Last":true,"program":{},"hints":["one","two","three","four"]`)
+	exit, out := execute(t, Target{}, script, "-run", "agreement/BasicAgree")
+	require.Equal(t, cli.Passed, exit, out)
+	require.Equal(t, 3, strings.Count(out, "Note: "), out)
+	require.LessOrEqual(t, strings.Count(out, "\n"), 5+3, out)
+	require.NotContains(t, out, "Note: four")
+
+	dir := regexp.MustCompile(`Results: (.*)`).FindStringSubmatch(out)[1]
+	for _, name := range []string{results.TableName, results.HTMLName} {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
+		require.Contains(t, string(content), "four (1 run)")
+	}
+
+	_, out = execute(t, Target{}, script, "-v", "-run", "agreement/BasicAgree")
+	require.Contains(t, out, "Note: four")
+}
+
+func TestFailureOfOneScenarioIsDescribedOnce(t *testing.T) {
+	_, out := execute(t, Target{}, "exit 3", "-run", "agreement/BasicAgree")
+	require.Equal(t, 1, strings.Count(out, "it printed nothing"), out)
 }
 
 func TestSeedsAndMore(t *testing.T) {
@@ -193,9 +218,9 @@ func TestSeedsAndMore(t *testing.T) {
 // TestMoreSeedsAfterAPass has a worker that passes with seed 1, and exits with all others.
 func TestMoreSeedsAfterAPass(t *testing.T) {
 	script := `case "$RAFTCHECK_JOB" in *'"First":1,'*) ` + answer(`,"Last":true`) + `; *) exit 3; esac`
-	exit, out := execute(t, Target{Verbose: true}, script, "-run", "agreement/BasicAgree", "-for", "1h")
+	exit, out := execute(t, Target{ShowsOutput: true}, script, "-run", "agreement/BasicAgree", "-for", "1h")
 	require.Equal(t, cli.Failed, exit, out)
-	require.Regexp(t, `More seeds run for (1h0m0|59m\d+)s \(-for\).\nfailed: agreement/BasicAgree, seed 2: Exit\n`, out)
+	require.Contains(t, out, "failed: agreement/BasicAgree, seed 2: Exit\n")
 }
 
 func TestScheduleIgnoresNoSeedFlag(t *testing.T) {

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/process"
 	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
-	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
@@ -26,6 +26,9 @@ type reporter struct {
 	dir      string // for results
 	progress results.Progress
 	cutoff   cutoff
+	verbose  bool
+
+	hasNamedLogs atomic.Bool // Without -v, only the first run that keeps its logs gets a line.
 
 	mu     sync.Mutex
 	stdout io.Writer
@@ -40,18 +43,16 @@ func newReporter(target Target, stdout io.Writer) *reporter {
 
 // Report ignores the text, because the summary has the main facts.
 func (r *reporter) Report(line results.Line, _ string) {
-	if run := line.Run; run != nil && run.Excuse != "" && run.Failure.Property.Class() == rules.Performance {
-		withoutOption := *run // the subcommands do not have the option that the driver names
-		withoutOption.Excuse = "performance warning, not a failure"
-		line.Run = &withoutOption
-	}
 	r.progress.Add(line)
 	switch run := cmp.Or(line.Run, line.Found); {
 	case run == nil:
 	case run.Failed():
 		r.cutoff.arm()
 	case run.Failure == nil && run.Report != "":
-		terminal.Println(r, "logs: "+filepath.Dir(run.Report))
+		isFirst := !r.hasNamedLogs.Swap(true)
+		if isFirst || r.verbose {
+			terminal.Println(r, "logs: "+filepath.Dir(run.Report))
+		}
 	}
 
 	r.mu.Lock()

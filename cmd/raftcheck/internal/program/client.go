@@ -73,9 +73,9 @@ func (c client) validate() error {
 	case !has("put") || !has("get") && !has("watch"):
 		return fmt.Errorf("want the operations put and get, or put and watch; got %q", names)
 	case has("compare-and-set") && c.Command == "" && !hasNo("compare-and-set"):
-		return errors.New("compare-and-set needs the field no, which matches the reply if the value was another one")
+		return errors.New("compare-and-set needs the field no, a pattern for the reply when the comparison fails")
 	case has("watch") && c.Command == "":
-		return errors.New("a watch needs a client with a command that keeps running, in place of http or cli")
+		return errors.New("a watch needs a client with a command that keeps running, instead of http or cli")
 	}
 
 	for _, name := range names {

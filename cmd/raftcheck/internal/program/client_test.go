@@ -120,7 +120,7 @@ func TestLinesOfACommand(t *testing.T) {
 	require.Equal(t, "host/k", value)
 	require.ErrorIs(t, conn.Put(ctx, "k", "1"), programiface.ErrRefused)
 	require.EqualError(t, conn.Put(ctx, "k", "2"), "full")
-	require.ErrorContains(t, conn.Put(ctx, "k", ""), "empty field error")
+	require.ErrorContains(t, conn.Put(ctx, "k", ""), `empty "error" field`)
 	for old, want := range map[string]bool{"a": true, "c": false} {
 		got, err := conn.CompareAndSet(ctx, "k", old, "b")
 		require.NoError(t, err)

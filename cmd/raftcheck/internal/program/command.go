@@ -96,7 +96,7 @@ func (c *command) start() {
 	input, errIn := process.StdinPipe()
 	output, errOut := process.StdoutPipe()
 	if err := errors.Join(errIn, errOut, process.Start()); err != nil {
-		fatalf("the client command does not start: %v", err)
+		fatalf("cannot start the client command: %v", err)
 	}
 
 	c.input = input
@@ -115,7 +115,7 @@ func (c *command) readReplies(process *exec.Cmd, output io.Reader) {
 			if len(line) > 0 {
 				fmt.Fprintf(os.Stderr, "%s\n", line)
 			}
-			fatalf("the client command has ended (%v). It must read its input until the end", process.ProcessState)
+			fatalf("the client command exited (%v). It must keep reading its input until EOF", process.ProcessState)
 		}
 		c.receive(line)
 	}
@@ -141,7 +141,7 @@ func (c *command) receive(line []byte) {
 	}
 	c.mu.Lock()
 	if r.ID < 0 || r.ID > len(c.asked) {
-		fatalf("want the id of a question (1 to %d so far) from the client, got %.200q", len(c.asked), line)
+		fatalf("want the id of a request (1 to %d so far) from the client, got %.200q", len(c.asked), line)
 	}
 	c.hasReplied[c.asked[r.ID-1]] = true
 	c.overdueSince = time.Time{}
@@ -209,8 +209,8 @@ func (c *command) timedOut(operation string, err error) error {
 	if c.hasReplied[operation] && time.Since(c.overdueSince) < maxSilence {
 		return err
 	}
-	return fmt.Errorf("%w to %s. It must write and flush a line with the id of each question, "+
-		"with an error if the timeout has passed", workload.ErrSilentClient, operation)
+	return fmt.Errorf("%w to %s. It must write and flush a reply with the id of each request, "+
+		"with an error if the request timed out", workload.ErrSilentClient, operation)
 }
 
 // err returns nil for a success.
@@ -223,5 +223,6 @@ func (r reply) err() error {
 	case r.Refused:
 		return fmt.Errorf("%w: %s", programiface.ErrRefused, *r.Error)
 	}
-	return errors.New(cmp.Or(*r.Error, "the reply has an empty field error. A success must not have this field"))
+	return errors.New(cmp.Or(*r.Error,
+		`the reply has an empty "error" field. Omit the field if the operation succeeded`))
 }

@@ -102,7 +102,7 @@ func (c commandLine) run(ctx context.Context, v templateData) (response, error) 
 	case ctx.Err() != nil:
 		return r, fmt.Errorf("the command timed out and was killed. Its output was %q", r.body+r.stderr)
 	case errors.Is(err, exec.ErrWaitDelay):
-		return r, fmt.Errorf("line %d: the command has left a process in the background, which was killed", c.line)
+		return r, fmt.Errorf("line %d: the command left a process in the background, which was killed", c.line)
 	case r.status < 0:
 		return r, fmt.Errorf("the command ended with %w. Its output was %q", err, r.body+r.stderr)
 	}

@@ -101,7 +101,7 @@ func parse(name string, content []byte) (p programiface.Program, err error) {
 		err = f.checkTemplates()
 	}
 	if errors.Is(err, io.EOF) || err == nil && !f.Command.isSet() {
-		err = errors.New("want the field command, with the shell command of a server")
+		err = errors.New("want the field command, with the shell command that starts a server")
 	}
 	if err == nil {
 		err = checkNothingIgnored(content)
@@ -110,11 +110,11 @@ func parse(name string, content []byte) (p programiface.Program, err error) {
 		p, err = f.program(content)
 	} else if at := unquoted.FindIndex(content); at != nil && yaml.Unmarshal(content, &yaml.Node{}) != nil {
 		line := 1 + bytes.Count(content[:at[0]], []byte("\n"))
-		err = fmt.Errorf("%w\nline %d: put a text that begins with {{ in quotes", err, line)
+		err = fmt.Errorf("%w\nline %d: put quotes around a value that begins with {{", err, line)
 	}
 	if err != nil {
 		words := strings.NewReplacer("yaml: unmarshal errors:\n  ", "", "yaml: ", "")
-		message := unknownField.ReplaceAllString(words.Replace(err.Error()), "there is no field $1 here")
+		message := unknownField.ReplaceAllString(words.Replace(err.Error()), "unknown field $1")
 		message = wrongType.ReplaceAllStringFunc(message, describeWrongType)
 		return p, fmt.Errorf("%s: %s", name, message)
 	}

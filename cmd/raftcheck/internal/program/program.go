@@ -31,7 +31,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
-const usage = "raftcheck program [flags] FILE   (such as raftcheck.yaml)"
+var help = cli.Help{
+	Usage: "raftcheck program [flags] FILE",
+	About: `Runs a cluster of unmodified servers, injects network partitions, crashes and
+power failures, and checks what the clients see. FILE is a YAML file that says
+how to start a server, and how to read and write a key.`,
+	Example: "raftcheck program -run NoFaults raftcheck.yaml",
+}
 
 // clientsVar makes the command the process of the clients. Its value is an excerpt of the file.
 const clientsVar = "RAFTCHECK_CLIENTS"
@@ -55,11 +61,11 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	flags := flag.NewFlagSet("program", flag.ContinueOnError)
 	f.Define(flags)
 	f.DefineDate(flags, "")
-	files, err := cli.Parse(flags, args, usage, stdout)
+	files, err := cli.Parse(flags, args, help, stdout)
 	if err != nil {
 		return 0, err
 	} else if len(files) != 1 {
-		return cli.NotChecked, fmt.Errorf("want one file, got %d\nusage: %s", len(files), usage)
+		return cli.NotChecked, fmt.Errorf("want one file, got %d\nusage: %s", len(files), help.Usage)
 	}
 
 	name, err := filepath.Abs(files[0])
@@ -117,7 +123,8 @@ func prepare(name string) (s programs.Setup, err error) {
 		return s, err
 	}
 	if dir := filepath.Dir(name); slices.Contains(supervisor.ScratchDirs, dir) {
-		return s, fmt.Errorf("%s: put the file into a directory of its own. Each machine has its own %s", name, dir)
+		return s, fmt.Errorf(
+			"%s: move the file into a directory of its own, because each simulated machine has a private %s", name, dir)
 	}
 	s.Binaries.Main, err = machine.FindCommand(s.Command)
 	if err != nil {

@@ -47,8 +47,8 @@ func TestUserWithoutGo(t *testing.T) {
 	t.Run("shards pass and repeat", func(t *testing.T) {
 		output := run(t, cli.Passed, right, `
 			for n in 1 2; do raftcheck program -run NoFaults -seeds 2 -shard $n/2 -o out/$n my.yaml >/dev/null; done
-			raftcheck report out`)
-		require.Regexp(t, `(?s)a second run made the same \d+ system calls.*2 runs with seeds 1 to 2`, output)
+			raftcheck report -v out`)
+		require.Regexp(t, `(?s)a second run made the same \d+ syscalls.*2 runs with seeds 1 to 2`, output)
 		run(t, cli.NotChecked, right, "raftcheck report out/1")
 	})
 	t.Run("harmless edits leave the run as it is", func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestUserWithoutGo(t *testing.T) {
 	t.Run("a time does not fit one run", func(t *testing.T) {
 		for _, flag := range []string{"-schedule a.json", "-change '1s: crash 0'"} {
 			output := run(t, cli.NotChecked, right, "raftcheck program -for 1h my.yaml "+flag)
-			require.Contains(t, output, "it excludes -schedule and -change")
+			require.Contains(t, output, "cannot be combined with -schedule or -change")
 		}
 	})
 	t.Run("a wrong command has its output and a replay line", func(t *testing.T) {
@@ -103,10 +103,10 @@ func TestUserWithoutGo(t *testing.T) {
 	t.Run("a wrong client has no verdict", func(t *testing.T) {
 		for command, want := range map[string]string{
 			"cat >/dev/null":                     "does not reply to connect. It must write and flush",
-			`sed -u "s/,.*/000}/"`:               `want the id of a question \(1 to 1 so far\)`,
+			`sed -u "s/,.*/000}/"`:               `want the id of a request \(1 to 1 so far\)`,
 			`sed -un "/\"connect\"/s/,.*/}/p"`:   "the client command does not reply to get",
 			"echo hello; cat":                    `want a line such as .* got "hello`,
-			"echo sorry >&2; printf bye; exit 7": `sorry\n.*bye\n.*client command has ended \(exit status 7\)`,
+			"echo sorry >&2; printf bye; exit 7": `sorry\n.*bye\n.*client command exited \(exit status 7\)`,
 		} {
 			file := server + "client: {operations: [get, put], command: '" + command + "'}"
 			output := run(t, cli.NotChecked, file, noFaults)
@@ -163,7 +163,7 @@ func TestLocalReads(t *testing.T) {
 	require.NoError(t, os.CopyFS(store, os.DirFS("testdata/lagging")))
 	file := filepath.Join(store, "raftcheck.yaml")
 	run := func(exit int) string {
-		command := exec.Command(raftcheck, "program", "-run=NoFaults", "-o="+t.TempDir(), file)
+		command := exec.Command(raftcheck, "program", "-v", "-run=NoFaults", "-o="+t.TempDir(), file)
 		output, _ := command.CombinedOutput()
 		require.Equal(t, exit, command.ProcessState.ExitCode(), "%s", output)
 		return string(output)
@@ -177,7 +177,7 @@ func TestLocalReads(t *testing.T) {
 	content, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(file, append(content, advice...), 0o666))
-	require.Regexp(t, `a second run made the same \d+ system calls`, run(cli.Passed))
+	require.Regexp(t, `a second run made the same \d+ syscalls`, run(cli.Passed))
 }
 
 // TestPromisesOfAFile runs a store that needs from, init, join and leave to work. Its old version cannot compact.

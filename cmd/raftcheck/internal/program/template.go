@@ -69,7 +69,7 @@ var templateError = regexp.MustCompile(`^template: :(\d+)(:\d+)?: (executing "" 
 // UnmarshalYAML parses the template. Wrong names are found later, by [file.checkTemplates].
 func (t *templateField) UnmarshalYAML(node *yaml.Node) (err error) {
 	if node.Kind != yaml.ScalarNode {
-		return fmt.Errorf("line %d: want a text. Put it in quotes if it begins with {{ or [", node.Line)
+		return fmt.Errorf("line %d: want a string. Put it in quotes if it begins with {{ or [", node.Line)
 	}
 	t.source = node
 	t.Template, err = template.New("").Funcs(templateFuncs).Option("missingkey=error").Parse(node.Value)

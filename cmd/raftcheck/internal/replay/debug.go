@@ -49,11 +49,11 @@ func (d *debugFlags) define(flags *flag.FlagSet) {
 func (r *replay) checkDebugFlags() error {
 	switch d := r.debugFlags; {
 	case !d.isOn && (d.node != nil || d.at != nil):
-		return errors.New("-node and -at say where -debug stops, so they need that flag")
+		return errors.New("-node and -at can only be used with -debug")
 	case !d.isOn:
 		return nil
 	case r.request.For > 0:
-		return errors.New("-for runs variations, but -debug is for one run")
+		return errors.New("-for cannot be combined with -debug, which replays a single run")
 	}
 	return r.failure.Origin.CheckDebug()
 }
@@ -117,8 +117,8 @@ func (r *replay) rehearse(ctx context.Context, stdout, stderr io.Writer) (debugg
 		terminal.Println(stdout, terminal.Printable("This run differs from the saved one: "+outcome.Divergence))
 	}
 	if r.failure.Origin.FrontEnd != saved.Program {
-		terminal.Println(stdout, "Without compiler optimizations the run is not the saved one, so they stay on, "+
-			"and some variables may be unavailable.")
+		terminal.Println(stdout,
+			"Compiler optimizations stay on, because the run changes without them. Some variables may be unavailable.")
 	}
 	return optimized, outcome, nil
 }

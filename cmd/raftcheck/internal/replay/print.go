@@ -33,12 +33,25 @@ func (r *replay) describe(o *saved.Outcome) string {
 	}
 
 	if v := o.Variation; v != nil {
-		fmt.Fprintf(&b, "\nThe replay passes, but variation %d, which only has other timing, does not:\n", v.Variation)
+		fmt.Fprintf(&b, "\nThe replay passes, but variation %d, which differs only in timing, fails:\n", v.Variation)
 		b.WriteString(o.Text)
 		field("replay:", v.Replay)
 		field("report:", v.Report)
 	}
 	return b.String()
+}
+
+// describePass is the short form of [replay.describe]. It omits the divergence, which is the purpose of a fix.
+func describePass(o *saved.Outcome) string {
+	text := fmt.Sprintf("  %-10s %s\n", "report:", o.Run.Report)
+	switch changes := o.ChangedInputs; len(changes) {
+	case 0:
+		return text
+	case 1:
+		return text + fmt.Sprintf("Note: %s\n", changes[0])
+	default:
+		return text + fmt.Sprintf("Note: %s (add -v for %d more)\n", changes[0], len(changes)-1)
+	}
 }
 
 // verdict returns the exit code and the last lines of the output.
@@ -70,7 +83,7 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 		return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the run ends with %s, so it has no verdict.",
 			o.Run.Failure.Property)
 	case isChanged:
-		return cli.Passed, "PASSED with these changes. That says nothing about a fix."
+		return cli.Passed, "PASSED with these changes to the run, which does not mean that the bug is fixed."
 	case len(o.Doubts) > 0:
 		return cli.NotChecked, "INCONCLUSIVE: the replay passes, but this may only hide the bug:\n  " +
 			strings.Join(o.Doubts, "\n  ") + "\nUndo that and replay again, or run the whole test."
@@ -80,8 +93,8 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 			"Otherwise the change may only hide the bug, so undo it and replay again.",
 			counts, strings.Join(describeParts(o.ChangedTest), "\n  "))
 	case o.IsFixed():
-		return cli.Passed, fmt.Sprintf("FIXED: %s.\n"+
-			"Only this scenario ran, so run the whole test for other cases of the bug.\n%s", counts, r.suggestKeeping())
+		return cli.Passed, fmt.Sprintf("FIXED: %s.\nOnly this scenario ran, "+
+			"so run the whole test to look for other cases of the bug.\n%s", counts, r.suggestKeeping())
 	}
 	return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the replay passes; %s.\n%s", counts, r.advise(o))
 }
@@ -97,7 +110,7 @@ func (r *replay) suggestKeeping() string {
 
 // describeRate continues the verdict on a replay that still fails.
 func (r *replay) describeRate(o *saved.Outcome) string {
-	text := fmt.Sprintf("When last measured, the bug showed in %d of %d variations.",
+	text := fmt.Sprintf("When last measured, the bug appeared in %d of %d variations.",
 		o.Before.Failed, o.Before.Checked())
 	if o.Before.Total() == 0 {
 		text = "No variations have run yet."

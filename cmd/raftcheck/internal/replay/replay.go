@@ -27,7 +27,14 @@ import (
 	"github.com/raftcheck/raftcheck/internal/terminal"
 )
 
-const usage = "raftcheck replay [flags] DIRECTORY [-- LAB | YAML FILE | NODE COMMAND | TEST FLAGS]"
+var help = cli.Help{
+	Usage: "raftcheck replay [flags] DIRECTORY [-- LAB | YAML FILE | NODE COMMAND | TEST FLAGS]",
+	About: `Reproduces the failure saved in DIRECTORY with your current code. If it now
+passes, raftcheck tries variations of its timing to confirm the fix. The exit
+code is 0 for a confirmed fix, 1 if it still fails, and 2 if the result is
+inconclusive.`,
+	Example: "raftcheck replay results/chaos-Swarm-seed7",
+}
 
 // A replay is one call of the subcommand.
 type replay struct {
@@ -38,6 +45,7 @@ type replay struct {
 	workDir string         // that of the front end, or "" for that of this process
 	out     string         // the new directory for the results, so that the saved ones stay as they are
 
+	verbose    bool
 	debugFlags debugFlags
 }
 
@@ -54,21 +62,23 @@ func parse(args []string, stdout io.Writer) (*replay, error) {
 	r := new(replay)
 	flags := flag.NewFlagSet("replay", flag.ContinueOnError)
 	change := flags.String("change", "",
-		"`CHANGES` to the run of one seed, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
+		"apply `CHANGES` to a single run, such as \"0.9s: crash 1; 1.002775s: lose 1->2\"")
 	flags.DurationVar(&r.request.For, "for", 0,
-		fmt.Sprintf("%s (default %v to confirm a fix)", cli.ForUsage, driver.DefaultConfirmTime))
+		fmt.Sprintf("spend up to this `TIME` on timing variations (default %v to confirm a fix)",
+			driver.DefaultConfirmTime))
+	flags.BoolVar(&r.verbose, "v", false, "if the replay passes, also print how the run differs from the saved one")
 	r.debugFlags.define(flags)
 	if i := slices.Index(args, "--"); i >= 0 {
 		args, r.args = args[:i], args[i+1:]
 	}
-	dirs, err := cli.Parse(flags, args, usage, stdout)
+	dirs, err := cli.Parse(flags, args, help, stdout)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(dirs) != 1:
-		return nil, fmt.Errorf("want the directory of one failure, got %d arguments\nusage: %s", len(dirs), usage)
+		return nil, fmt.Errorf("want the directory of one failure, got %d arguments\nusage: %s", len(dirs), help.Usage)
 	case r.request.For < 0:
-		return nil, fmt.Errorf("-for: want a positive time, got %v", r.request.For)
+		return nil, fmt.Errorf("-for: want a positive duration, got %v", r.request.For)
 	}
 
 	r.request.Dir, err = filepath.Abs(dirs[0])
@@ -86,7 +96,7 @@ func parse(args []string, stdout io.Writer) (*replay, error) {
 	options := &r.failure.Options
 	options.Change = cmp.Or(*change, options.Change)
 	if options.Change != "" && r.request.For > 0 {
-		return nil, errors.New("-for runs variations, but changes name the events of one run")
+		return nil, errors.New("-for cannot be combined with changes, which apply to a single run")
 	}
 	return r, cmp.Or(options.Validate(""), r.checkDebugFlags())
 }
@@ -107,7 +117,11 @@ func (r *replay) run(ctx context.Context, stdout, stderr io.Writer) (exit int, e
 		return 0, err
 	}
 	exit, verdict := r.verdict(outcome)
-	_, err = fmt.Fprintln(stdout, terminal.Printable(r.describe(outcome)+"\n"+verdict))
+	details := r.describe(outcome) + "\n"
+	if exit == cli.Passed && !r.verbose {
+		details = describePass(outcome)
+	}
+	_, err = fmt.Fprintln(stdout, terminal.Printable(details+verdict))
 	return exit, err
 }
 
@@ -141,7 +155,7 @@ func (r *replay) execute(ctx context.Context, debug *debugger.Request, stderr io
 	outcome, err := r.request.Outcome()
 	if err != nil {
 		reason := cmp.Or(context.Cause(ctx), ended, fmt.Errorf("%s was skipped or does not exist", r.failure.Task()))
-		return nil, fmt.Errorf("the failure did not run (%w):\n%s", reason, output.String())
+		return nil, fmt.Errorf("could not replay the failure (%w):\n%s", reason, output.String())
 	}
 	printed := strings.TrimSuffix(outcome.Output, "PASS\n") // Package testing ends with this, even if the run fails.
 	if err := os.WriteFile(r.outputPath(), []byte(printed), 0o666); err != nil {

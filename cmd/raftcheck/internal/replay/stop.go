@@ -26,7 +26,8 @@ func (d debugFlags) chooseStop(file *runfile.File) (stop, error) {
 	}
 	if d.at != nil {
 		if end := file.Numbers.Virtual; end > 0 && *d.at > end+time.Microsecond {
-			return s, fmt.Errorf("-at: want a time until the end of the run at %.6fs, got %v", end.Seconds(), *d.at)
+			return s, fmt.Errorf("-at: want a time no later than the end of the run at %.6fs, got %v",
+				end.Seconds(), *d.at)
 		}
 		s.at = max(0, *d.at-time.Microsecond/2) // Reports round their times to microseconds.
 	}

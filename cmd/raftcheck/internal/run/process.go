@@ -26,7 +26,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/worker"
 )
 
-const usage = "raftcheck run [flags] -- COMMAND [ARGUMENTS]   (such as python3 node.py)"
+var help = cli.Help{
+	Usage: "raftcheck run [flags] -- COMMAND [ARGUMENTS]",
+	About: `Tests a Raft written in any language. COMMAND starts one node, which reads
+events from standard input and writes its actions to standard output as lines of
+JSON.`,
+	Example: "raftcheck run -short -- python3 node.py",
+}
 
 // timeout is how long a node may be silent after an event, in real time.
 const timeout = 10 * time.Second
@@ -45,19 +51,21 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	var f launch.Flags
 	flags := flag.NewFlagSet("run", flag.ContinueOnError)
 	f.Define(flags)
-	short := flags.Bool("short", false, "run only a few short scenarios, which together send each kind of event")
-	verbose := flags.Bool("v", false, "print all events and answers")
-	known := flags.Bool("known", false, "failures that the node declares as known do not count")
-	words, err := cli.ParseCommand(flags, args, usage, stdout)
+	flags.Lookup("v").Usage += ";\nwith -short, -run or -schedule, also print every event and the node's reply"
+	short := flags.Bool("short", false, "run only a few short scenarios, which together cover every kind of event")
+	known := flags.Bool("known", false, "excuse the failures that match the node's known issues")
+	words, err := cli.ParseCommand(flags, args, help, stdout)
 	if err != nil {
 		return 0, err
 	}
+	// The transcript of all scenarios would be too long to read.
+	transcribes := f.Verbose && (*short || f.Run != "" || f.Schedule != "")
 	command := node.Command{Path: words[0], Args: words[1:], Timeout: timeout}
 	if assignment := worker.Assigned(); assignment != nil {
-		return 0, work(assignment, command, *known, *verbose, stdout)
+		return 0, work(assignment, command, *known, transcribes, stdout)
 	}
 	if *short && f.Run != "" {
-		return cli.NotChecked, errors.New("-short and -run exclude each other: both choose the scenarios")
+		return cli.NotChecked, errors.New("-short cannot be combined with -run, because both select scenarios")
 	} else if *short {
 		f.Run = shortScenarios
 		f.Lenient = true
@@ -84,23 +92,23 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		origin.Flags = []string{"-known"}
 	} else if len(impl.Known) > 0 {
 		impl.Known = nil
-		notes = []string{"The node declares failures as known. They count, unless you add -known."}
+		notes = []string{"The node declares known issues, but they only excuse failures if you add -known."}
 	}
 	return f.Execute(ctx, launch.Target{
-		Tested:  strings.TrimSpace(impl.Name + " " + impl.Version),
-		Raft:    impl,
-		Worker:  func(string) []string { return append([]string{self, "run"}, args...) },
-		Declare: driver.DeclareInJSON,
-		Verbose: *verbose,
-		Origin:  origin,
-		Args:    absolute(words),
-		Notes:   func(*results.Results) []string { return notes },
+		Tested:      strings.TrimSpace(impl.Name + " " + impl.Version),
+		Raft:        impl,
+		Worker:      func(string) []string { return append([]string{self, "run"}, args...) },
+		Declare:     driver.DeclareInJSON,
+		ShowsOutput: transcribes,
+		Origin:      origin,
+		Args:        absolute(words),
+		Notes:       func(*results.Results) []string { return notes },
 	}, stdout)
 }
 
 // work does the job of a worker process, which has the command line of its driver.
-func work(assignment *worker.Assignment, command node.Command, known, verbose bool, stdout io.Writer) error {
-	if verbose {
+func work(assignment *worker.Assignment, command node.Command, known, transcribes bool, stdout io.Writer) error {
+	if transcribes {
 		command.Transcript = stdout
 	}
 	impl, err := node.Implementation(command)

@@ -118,7 +118,7 @@ func TestKnownFailures(t *testing.T) {
 		exit, stdout, _ = testElection(t, node)
 		require.Equal(t, cli.Failed, exit, stdout)
 		require.Contains(t, stdout,
-			"Note: The node declares failures as known. They count, unless you add -known.\n")
+			"Note: The node declares known issues, but they only excuse failures if you add -known.\n")
 	}
 }
 
@@ -142,7 +142,7 @@ func TestUnusablePrograms(t *testing.T) {
 		{[]string{"--"}, "want a command after --"},
 		{[]string{"python3", "-u", "node.py"}, "want a command after --"},
 		{append([]string{"node"}, allLead...), "unexpected arguments before --: node\nusage: "},
-		{append([]string{"-short", "-run", "Count"}, allLead...), "-short and -run exclude each other"},
+		{append([]string{"-short", "-run", "Count"}, allLead...), "-short cannot be combined with -run"},
 		{append([]string{"-color"}, allLead...), "flag provided but not defined: -color"},
 		{append([]string{"-run", "Nonesuch"}, allLead...),
 			"-run Nonesuch matches no scenario; docs/scenarios.md lists them"},
@@ -158,12 +158,12 @@ func TestUnusablePrograms(t *testing.T) {
 	}
 	exit, stdout, stderr := command(t, append([]string{"-run", "membership/On", "-o", t.TempDir()}, allLead...)...)
 	require.Equal(t, cli.NotChecked, exit, stderr)
-	require.Regexp(t, `\nnot checked: 0 of 0 scenarios passed, \d+ skipped \(no Membership\)\n$`, stdout)
+	require.Regexp(t, `\nnot checked: 0 of 0 scenarios passed, \d+ skipped \(missing: Membership\)\n$`, stdout)
 
 	flags := []string{"-run", "InitialElection|membership/", "-o", t.TempDir()}
 	exit, stdout, _ = command(t, append(flags, example(t)...)...)
 	require.Equal(t, cli.NotChecked, exit, stdout)
-	require.Contains(t, stdout, "-run membership/: no scenario of these was checked\n")
+	require.Contains(t, stdout, "-run membership/: none of the matching scenarios was checked\n")
 }
 
 func TestInterrupted(t *testing.T) {
@@ -181,7 +181,7 @@ func TestShort(t *testing.T) {
 	exit, stdout, stderr := command(t, append([]string{"-short", "-o", t.TempDir()}, example(t)...)...)
 	require.Equal(t, cli.Passed, exit, "%s%s", stdout, stderr)
 	require.Contains(t, stdout,
-		"passed: 4 of 4 scenarios passed, 3 skipped (no LeaderTransfer, Membership, ReadIndex)\n")
+		"passed: 4 of 4 scenarios passed, 3 skipped (missing: LeaderTransfer, Membership, ReadIndex)\n")
 }
 
 func TestEventsAndAnswersArePrinted(t *testing.T) {
