@@ -14,15 +14,15 @@ import (
 type Anomaly string
 
 const (
-	// StaleRead is a read of a state that the key had earlier, but had left before the read was called.
+	// StaleRead is a read of a value that had been replaced before the read began.
 	StaleRead Anomaly = "stale read"
 	// LostWrite is an acknowledged write that an operation misses, and that no later operation sees. The older state
 	// stays until the last read, or another write builds on it.
 	LostWrite Anomaly = "lost write"
-	// DuplicateWrite is a write that took effect twice. A value shows this of an append. For a put, reads must show
-	// its value before and after another write, which took effect while the put was in flight.
+	// DuplicateWrite is a write that took effect twice. For an append, the value itself shows this. For a put, reads
+	// must show its value before and after another write, which took effect while the put was in flight.
 	DuplicateWrite Anomaly = "duplicate write"
-	// UnwrittenValue is a value that no writes to the key can lead to, not even those that failed.
+	// UnwrittenValue is a value that no combination of writes to the key, even failed ones, can produce.
 	UnwrittenValue Anomaly = "value that nobody wrote"
 )
 

@@ -54,7 +54,7 @@ type Result struct {
 // one moment between its call and its return, as [Apply] specifies (Herlihy and Wing, 1990). An
 // operation with unknown outcome may take effect at any time after its call, or never.
 //
-// No key exists at the start. Only in a history of Jepsen, a key may start with 0, or with a value that
+// No key exists at the start. The exception is a Jepsen history, in which a key may start with 0, or with a value that
 // no operation writes. [Result.Explain] then names this assumption.
 //
 // A history is linearizable if the history of each key is. Two independent procedures check each key:
@@ -67,7 +67,7 @@ type Result struct {
 // Porcupine gets a number of steps that depends only on the history. If they are not enough, the fast
 // checker decides alone. If that cannot decide either, Porcupine runs until the limit.
 //
-// Check may take half as long again as the limit to explain a contradiction. The limit is real time,
+// Check may take 50% longer than the limit to explain a contradiction. The limit is real time,
 // so do not call Check in a testing/synctest bubble.
 func Check(h History, limit time.Duration) Result { return check(h, limit, checkFast) }
 

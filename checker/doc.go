@@ -20,5 +20,5 @@
 //	# a comment
 //	{"id":1,"client":0,"replica":2,"call":"1.2s","input":{"kind":"put","key":"x","value":"a"},"outcome":"unknown"}
 //
-// ReadHistory also reads the histories of Jepsen and Knossos.
+// ReadHistory also reads Jepsen and Knossos histories.
 package checker

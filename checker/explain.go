@@ -13,7 +13,7 @@ import (
 type Contradiction struct {
 	// Anomaly is "" unless the history proves one.
 	Anomaly Anomaly
-	// Claim says in half a sentence what is wrong. It begins with the anomaly, if there is one.
+	// Claim briefly says what is wrong. It begins with the anomaly, if there is one.
 	Claim string
 	// At is the earliest time at which the results were known to contradict each other.
 	At time.Duration

@@ -31,7 +31,7 @@ const (
 //
 // Functions are :read, :write and :cas, or :get, :put and :append. Both sets also have :delete.
 // A register may have a key, as :key or as the first part of a value ([key value], the form of
-// jepsen.independent). Of the types of a completion, :ok is [Done], :fail is [NeverHappened] and
+// jepsen.independent). Among completion types, :ok is [Done], :fail is [NeverHappened] and
 // :info is [Unknown]. Only the events of the process :nemesis are skipped. Unless every event has a
 // :time, in nanoseconds, explanations name lines.
 // This format does not say what a key holds at the start, so [Check] may infer that.

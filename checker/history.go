@@ -23,7 +23,7 @@ const (
 	Unknown Outcome = "unknown"
 )
 
-// Operation is an operation of a client.
+// Operation is a client operation.
 type Operation struct {
 	ID      int // from 1, in the order of the calls
 	Client  int
@@ -34,10 +34,10 @@ type Operation struct {
 	// is Unknown.
 	Call, Return time.Duration
 	Outcome      Outcome
-	// Index is the log index at which the operation took effect, or 0. It is shown to people and
-	// not checked.
+	// Index is the log index at which the operation took effect, or 0. It is displayed, but not
+	// checked.
 	Index int
-	// Changes are what a [Watch] has delivered, in this order.
+	// Changes are what a [Watch] has delivered, in order.
 	Changes []Change
 
 	source source
@@ -157,7 +157,7 @@ func seconds(d time.Duration) string {
 	return s + "s"
 }
 
-// History has the operations of all clients of a run, in any order.
+// History holds the operations of all clients of a run, in any order.
 type History []Operation
 
 // validate returns an error if an operation is invalid or two have the same ID.
@@ -176,7 +176,7 @@ func (h History) validate() error {
 }
 
 // Recorder records a history while clients run. It is safe for concurrent use. Return, NeverHappened
-// and Unknown panic if the operation has a result already.
+// and Unknown panic if the operation already has a result.
 type Recorder struct {
 	now func() time.Duration
 

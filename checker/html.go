@@ -16,9 +16,9 @@ import (
 // maxDrawn is how many operations the visualization shows. The file size is quadratic in that number.
 const maxDrawn = 250
 
-// WriteHTML writes Porcupine's drawing of the history as one HTML file. If the history is illegal or
-// undecided, the drawing shows only the key in question, up to the contradiction. Of a long history
-// it shows the last operations.
+// WriteHTML writes Porcupine's visualization of the history as one HTML file. If the history is illegal or
+// undecided, the visualization shows only the key in question, up to the contradiction. For a long history,
+// it shows only the last operations.
 func (r Result) WriteHTML(w io.Writer) error {
 	if r.Verdict == Malformed || r.Verdict == "" {
 		return errors.New("checker: cannot draw the history: " + cmp.Or(r.reason, "it was not checked"))

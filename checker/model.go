@@ -23,9 +23,9 @@ const (
 
 // [Check] skips these operations.
 const (
-	// Watch delivers changes from a position on. See [CheckWatches].
+	// Watch delivers changes starting at a given position. See [CheckWatches].
 	Watch Kind = "watch"
-	// Do is an operation of a user's own model. The values of its input and its output are only for people.
+	// Do is an operation of a user's own model. The values of its input and its output are only for display.
 	Do Kind = "do"
 )
 
@@ -41,7 +41,7 @@ func (k Kind) overwrites() bool { return k == Put || k == Delete }
 // hasValue reports whether the request has a value.
 func (k Kind) hasValue() bool { return k != Get && k != Delete }
 
-// Input is the request of a client.
+// Input is a client's request.
 type Input struct {
 	Kind Kind   `json:"kind"`
 	Key  string `json:"key,omitempty"`
@@ -156,8 +156,8 @@ func (s State) String() string {
 //     before.
 //   - Delete removes the key, if it exists.
 //
-// The replicated service uses Apply as its state machine. So the service and the checker cannot
-// disagree, and a history that is not linearizable shows a fault of the replication.
+// The replicated service uses Apply as its state machine, so the service and the checker cannot
+// disagree, and a history that is not linearizable shows a replication bug.
 func Apply(s State, in Input) (State, Output) {
 	found := Output{Value: s.Value, Found: s.Exists}
 	switch in.Kind {

@@ -12,7 +12,7 @@ import (
 // A Change is a write that a watch has delivered. Several changes may have the same position.
 type Change struct {
 	Position int64
-	// Key is "" for a mark. A mark says that the watch has delivered all changes up to its position.
+	// Key is "" for a progress mark, which says that the watch has delivered all changes up to its position.
 	Key string
 	// Value is "" for a delete.
 	Value string
@@ -48,9 +48,9 @@ type WatchRule string
 
 // These are the rules of [CheckWatches].
 const (
-	// WatchStart says that a watch delivers nothing before the position at which it begins.
+	// WatchStart says that a watch delivers nothing before its starting position.
 	WatchStart WatchRule = "Watch Start"
-	// WatchOrder says that a watch goes forward, and repeats no change.
+	// WatchOrder says that a watch delivers changes in order, and each only once.
 	WatchOrder WatchRule = "Watch Order"
 	// WatchCompleteness says that a watch skips no change that another watch has delivered.
 	WatchCompleteness WatchRule = "Watch Completeness"
@@ -65,7 +65,7 @@ const (
 
 // CheckWatches decides whether the watches of a history show parts of one log, and whether this log fits the writes.
 // It returns the earliest contradiction for each rule that is broken. The history must be valid, and clients must write
-// each value only once. So the check needs no search. It ignores the changes of keys that no operation has.
+// each value only once, so the check needs no search. It ignores the changes to keys that no operation uses.
 func CheckWatches(h History) map[WatchRule]*Contradiction {
 	c := &watchCheck{found: map[WatchRule]*Contradiction{}, log: map[int64][]sighting{}}
 	c.disputed = map[int64]bool{}

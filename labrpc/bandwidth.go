@@ -16,11 +16,11 @@ const (
 )
 
 // MaxQueueDelay is how long a large message may wait for those before it. Otherwise it is lost, unless it belongs to a
-// [Stream]. So a sender that repeats a large message cannot block its link for ever.
+// [Stream]. This way, a sender that keeps resending a large message cannot block its link forever.
 const MaxQueueDelay = 2 * time.Second
 
-// SetBandwidth sets how many bytes each link carries in a second. The default is a gigabit per second. Messages of more
-// than 4 KB, or 1 KB on a stream, leave one after the other. Smaller ones pass them. SetBandwidth panics unless the
+// SetBandwidth sets how many bytes each link carries per second. The default is a gigabit per second. Messages of more
+// than 4 KB, or 1 KB on a stream, leave one after the other. Smaller ones overtake them. SetBandwidth panics unless the
 // number is positive.
 func (n *Network) SetBandwidth(bytesPerSecond int) {
 	if bytesPerSecond <= 0 {
@@ -29,7 +29,8 @@ func (n *Network) SetBandwidth(bytesPerSecond int) {
 	n.bandwidth.Store(int64(bytesPerSecond))
 }
 
-// TransferTime returns how long a link needs for some bytes. Functions of the [Config] may call it.
+// TransferTime returns how long a link needs to transfer the given number of bytes. Functions of the [Config] may call
+// it.
 func (n *Network) TransferTime(bytes int) time.Duration {
 	return time.Duration(float64(bytes) / float64(n.bandwidth.Load()) * float64(time.Second))
 }

@@ -11,7 +11,7 @@ import (
 // Conditions say what a link does to messages. With the zero value, each message arrives
 // once, without a delay.
 type Conditions struct {
-	// Delay is the least delay of a message. A random time up to Jitter is added.
+	// Delay is the minimum delay of a message. A random time up to Jitter is added.
 	Delay, Jitter time.Duration
 	// Loss is the fraction of lost messages, from 0 to 1.
 	Loss float64

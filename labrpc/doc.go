@@ -2,7 +2,7 @@
 //
 // A [Network] has a [Link] for each ordered pair of replicas. The [Conditions] of a link can
 // delay, lose and duplicate messages. A link can also be cut, or hold messages until it is
-// released. Large messages take time, see [Network.SetBandwidth]. An RPC ([raftiface.Peer.Call]) is two messages: the
+// released. Large messages take time; see [Network.SetBandwidth]. An RPC ([raftiface.Peer.Call]) is two messages: the
 // request on one link, and the reply on the opposite one. A datagram ([raftiface.Peer.Send]) is one message.
 //
 // A delayed request or datagram can reach a replica that has restarted since it was sent. A reply reaches only the node
@@ -23,8 +23,8 @@
 //
 // # Messages
 //
-// The network copies arguments and replies when they are sent, and again for each delivery.
-// So sender and receiver share no memory. As in encoding/gob, only exported fields are sent,
+// The network copies arguments and replies when they are sent, and again for each delivery,
+// so sender and receiver share no memory. As in encoding/gob, only exported fields are sent,
 // without functions and channels, and types may implement their own encoding. There are two
 // differences: a nil slice or map stays nil and an empty one stays empty, and types in
 // interfaces need no registration.

@@ -14,7 +14,7 @@ type Gate func(from, to int, m *trace.Message) (waits bool)
 // A Fate is the time after which a waiting message arrives, or one of the constants.
 type Fate time.Duration
 
-// These fates have no time.
+// These fates are not durations.
 const (
 	Keep Fate = -1 - iota // The message waits until the next call of SetGate.
 	Lose                  // The message is lost.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 )
 
-// Handlers is a receiver for [Node.Serve] whose methods are functions, by names such as "Raft.RequestVote".
+// Handlers is a receiver for [Node.Serve] whose methods are functions, keyed by names such as "Raft.RequestVote".
 type Handlers map[string]any
 
 // HandlersOf returns the methods that [Node.Serve] finds in receivers.

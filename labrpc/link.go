@@ -27,7 +27,7 @@ func (l *Link) SetConditions(c Conditions) {
 	l.conditions = c
 }
 
-// Cut cuts the link in this direction. Messages that enter or leave it are lost until Mend.
+// Cut cuts the link in this direction. Messages that enter or leave it are lost until [Link.Heal] is called.
 func (l *Link) Cut() { l.change(func() { l.cut = true }) }
 
 // Heal undoes Cut.
@@ -41,7 +41,7 @@ func (l *Link) Heal() {
 // Hold makes messages wait at the end of the link until Release.
 func (l *Link) Hold() { l.change(func() { l.holding = true }) }
 
-// Release undoes Hold. The messages that waited arrive now in their order, each at an
+// Release undoes Hold. The messages that waited arrive now in order, each at an
 // instant of its own, even if Hold is called again at once.
 func (l *Link) Release() {
 	l.change(func() {

@@ -26,7 +26,7 @@ type Config struct {
 	Replicas int
 	// Seed determines what happens to every message.
 	Seed uint64
-	// Conditions are the first conditions of all links.
+	// Conditions are the initial conditions of all links.
 	Conditions Conditions
 	// AtMostOnce means that the request of a Call arrives at most once, even if the
 	// conditions duplicate messages.
@@ -159,7 +159,7 @@ func (n *Network) SetConditions(c Conditions) {
 	}
 }
 
-// SetMinDelay lets each later message take at least d, under all conditions, unless [Config.Change] changes it.
+// SetMinDelay makes each later message take at least d, under all conditions, unless [Config.Change] changes it.
 func (n *Network) SetMinDelay(d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -191,7 +191,7 @@ func (n *Network) DeferSends(replica int) {
 // its actions, these do not coincide with the timers of replicas. cancel prevents the call
 // and reports whether it was in time.
 //
-// Functions that are due at one instant are called in the order of the calls of After. If
+// Functions that are due at one instant are called in the order of the calls to After. If
 // several goroutines may call After at the same instant, use AfterAs.
 func (n *Network) After(d time.Duration, f func()) (cancel func() bool) { return n.AfterAs(0, d, f) }
 

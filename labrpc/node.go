@@ -237,7 +237,7 @@ type FloodError struct {
 	Method   string
 	Messages int
 	// Within is the virtual time in which they were sent. It is 0 if a loop sends
-	// without a pause.
+	// without blocking.
 	Within time.Duration
 }
 

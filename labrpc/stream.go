@@ -13,8 +13,8 @@ const (
 	lastRetry  = 16 * firstRetry
 )
 
-// A Stream is one direction of a TCP connection. Its messages arrive in their order, at most once, and all at one
-// node. The stream sends lost messages again, later each time. Its methods are safe for concurrent use.
+// A Stream is one direction of a TCP connection. Its messages arrive in order, at most once, and all at one
+// node. The stream retransmits lost messages with increasing delays. Its methods are safe for concurrent use.
 type Stream struct {
 	node    *Node
 	to      int
@@ -36,8 +36,8 @@ func (node *Node) Transmit(to int, m *trace.Message, arrive func()) {
 	node.net.sendLocked(&datagram{sender: node, from: node.replica, to: to, info: m, arrive: arrive})
 }
 
-// SetKernel says whether the machine of a halted node is still running, as after kill -9. Then the node's streams go on
-// sending, and it refuses those of others. Otherwise these repeat their messages until the replica has a new node.
+// SetKernel says whether the machine of a halted node is still running, as after kill -9. Then the node's streams keep
+// sending, and it refuses those of others. Otherwise these retransmit their messages until the replica has a new node.
 func (node *Node) SetKernel(isRunning bool) {
 	node.net.mu.Lock()
 	defer node.net.mu.Unlock()
@@ -72,7 +72,7 @@ func (s *Stream) Send(m *trace.Message, arrive func()) {
 	n.sendLocked(d)
 }
 
-// Close makes the stream give up the messages that are lost from now on, and those behind them.
+// Close makes the stream abandon the messages that are lost from now on, and those behind them.
 func (s *Stream) Close() {
 	s.node.net.mu.Lock()
 	defer s.node.net.mu.Unlock()

@@ -4,14 +4,14 @@ package raftiface
 // goroutines. They must not block: they must not wait for a message, for the apply
 // channel, or for time to pass.
 type Raft interface {
-	// Start asks the replica to append command to the replicated log. It returns at
-	// once, without waiting for agreement.
+	// Start asks the replica to append command to the replicated log. It returns
+	// immediately, without waiting for agreement.
 	//
 	// On the leader it returns the index that the command will have if it is
 	// committed, the current term, and true. On any other replica it returns
 	// isLeader false and drops the command; index and term are ignored.
 	//
-	// True is not a promise, because the leader may lose its leadership before the
+	// A true result does not guarantee a commit, because the leader may lose its leadership before the
 	// command is committed. Indexes start at 1. Two calls on one leader in one term
 	// never return the same index. The term is that of the new entry, so it must be
 	// read in the same critical section that appends the entry.
@@ -76,12 +76,12 @@ type ReadIndexer interface {
 // LeaderTransfer implements it.
 type LeaderTransferrer interface {
 	// TransferLeadership asks the replica to transfer its leadership to another
-	// one, and returns at once. It returns false and does nothing if the replica is
+	// one, and returns immediately. It returns false and does nothing if the replica is
 	// not the leader, if to is this replica or not in the cluster, or if a transfer
 	// is already in progress, even to the same replica. It may return false during
 	// a membership change, and while the other replica lacks entries.
 	//
-	// True is not a promise: the other replica may be down or lose the election.
+	// A true result does not guarantee success: the other replica may be down or lose the election.
 	// Until another leader is elected, this one continues to replicate. It may
 	// refuse Start, but not for longer than an election takes ([Timing]). If it is
 	// still the leader then, it accepts commands and transfers again. A transfer
@@ -93,14 +93,14 @@ type LeaderTransferrer interface {
 // after SIGTERM. A Raft whose Features declare Shutdown implements it, and a service's server
 // may.
 type Shutdowner interface {
-	// Shutdown returns when the replica is ready to end. It is called at most once,
+	// Shutdown returns when the replica is ready to exit. It is called at most once,
 	// and Kill follows. Network, disk and service work until then, and methods and
 	// handlers are still called. A handler that cannot follow the protocol anymore
-	// returns an error. Shutdown must return within a minute, also if it reaches no
-	// other replica. A crash can still come meanwhile, and Kill then runs beside it.
+	// returns an error. Shutdown must return within a minute, even if it reaches no
+	// other replica. A crash can still occur in the meantime, in which case Kill runs concurrently with it.
 	//
 	// A Raft that also declares LeaderTransfer should hand over its leadership. If
-	// the others wait for an election timeout instead, that is a cost.
+	// the others wait for an election timeout instead, the suites report a performance warning.
 	Shutdown()
 }
 
@@ -153,7 +153,7 @@ type Peer interface {
 	// The receiver gets copies of args and reply.
 	Call(svcMeth string, args, reply any) bool
 
-	// Send sends a datagram to the named method and returns at once. The datagram
+	// Send sends a datagram to the named method and returns immediately. The datagram
 	// may be lost, duplicated or reordered. args is copied before Send returns.
 	Send(svcMeth string, args any)
 }
@@ -164,8 +164,8 @@ type Peer interface {
 type Persister interface {
 	// Save atomically replaces the Raft state and the snapshot. Both are durable
 	// when it returns. The persister copies both slices. A nil snapshot removes the
-	// stored one; to keep it, pass the result of ReadSnapshot. Save returns at
-	// once, unless the implementation declares UnlockedSaves.
+	// stored one; to keep it, pass the result of ReadSnapshot. Save returns
+	// immediately, unless the implementation declares UnlockedSaves.
 	Save(raftState, snapshot []byte)
 	// ReadRaftState returns a copy of the latest saved Raft state. It is empty if
 	// nothing was saved.

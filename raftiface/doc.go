@@ -34,7 +34,7 @@
 //  5. Kill. All goroutines of a killed replica end within a bounded virtual time. See
 //     [Raft.Kill].
 //  6. Waiting. A replica that waits must block: it sleeps, or waits for a channel, a
-//     condition or a timer. A loop that checks a condition without a pause is reported.
+//     condition or a timer. A busy loop is reported.
 //  7. Locks. Start, GetState, Snapshot, Kill and all RPC handlers return within seconds.
 //     The replica must not hold a lock that they need while it sends on the apply
 //     channel, because the service may call Start, GetState and Snapshot between two
@@ -80,7 +80,7 @@
 //   - A leader that removes itself may stay leader until that change is committed. It
 //     steps down soon after. It may also step down or transfer its leadership before.
 //   - A removed replica may continue to run, but must not disturb the others. It must not
-//     stop by itself. It may be added again and then continues from its saved state.
+//     stop on its own. It may be added again and then continues from its saved state.
 //     If its disk was lost, it starts as a replica that has not joined yet, and what it
 //     acknowledged before does not count.
 //
@@ -95,7 +95,7 @@
 // # Time, randomness and goroutines
 //
 // Scenarios run in a [testing/synctest] bubble. A replica uses package time as usual, and
-// an hour passes in seconds. Without raftcheck exact, Sleep(d) takes exactly d. So code
+// an hour passes in seconds. Without raftcheck exact, Sleep(d) takes exactly d, so code
 // often runs exactly at a deadline, when time.Now is neither before nor after it.
 //
 // A replica may start any number of goroutines. They may wait only for events inside the
@@ -110,8 +110,8 @@
 // adapter can recover the panic and panic with the same value in the next call from the
 // harness, which can catch it.
 //
-// The network derives the delay and loss of a message from its content. So messages must
-// not contain data that varies between runs without a meaning: addresses, wall-clock
+// The network derives the delay and loss of a message from its content, so messages must
+// not contain data that varies arbitrarily between runs: addresses, wall-clock
 // times, or the output of encoding/gob, whose type numbers depend on what the process
 // encoded before. If several goroutines send messages at the same time, these messages
 // must differ.
@@ -140,7 +140,7 @@
 // handlers, implement [Wrapper].
 //
 // The suites also check the content of messages. A run fails at the first message that no
-// correct Raft sends. Package [github.com/raftcheck/raftcheck/internal/rules] lists the
-// rules. Messages whose fields have the names of Figure 2 of the paper, in any spelling,
+// correct Raft sends. Package [github.com/raftcheck/raftcheck/internal/rules] lists these
+// protocol invariants. Messages whose fields have the names of Figure 2 of the paper, in any spelling,
 // need no preparation. For other messages, set [Options.Translate].
 package raftiface

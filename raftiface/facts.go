@@ -1,14 +1,14 @@
 package raftiface
 
 // A FactKind names a mechanism that the trace shows at a failure, on the replicas involved. It tells apart bugs that
-// violate the same property. The sentences of a failure may change in any version of raftcheck, but the kinds stay.
+// violate the same property. The wording of a failure may change in any version of raftcheck, but the kinds are stable.
 // runs.jsonl has the Kinds of each failure.
 type FactKind string
 
 // Facts about terms and elections.
 const (
 	// FactIgnoresOlderTerm is a replica that does not reply to a voter's messages of an older term, so that the
-	// voter never hears of the later one.
+	// voter never learns of the later one.
 	FactIgnoresOlderTerm FactKind = "ignores-older-term"
 	// FactConcurrentTermChanges is a replica that fell back to an earlier term after it had adopted that term and a
 	// later one concurrently, one of them from a heartbeat.
@@ -78,9 +78,9 @@ const (
 	// FactCountsNonVoters is a deposed leader that confirmed a read with as many replicas as a quorum needs, some of
 	// which are not voters.
 	FactCountsNonVoters FactKind = "counts-non-voters"
-	// FactUnconfirmedRead is a deposed leader that has not heard of its successor, and answered a read without waiting
-	// for any reply, at most two election timeouts after it last heard from a quorum. The time until the first leader
-	// of the run was elected counts as the election timeout.
+	// FactUnconfirmedRead is a deposed leader that has not learned of its successor, and answered a read without
+	// waiting for any reply, at most two election timeouts after it last heard from a quorum. The time until the first
+	// leader of the run was elected counts as the election timeout.
 	FactUnconfirmedRead FactKind = "unconfirmed-read"
 	// FactSoleVoterReadsEarly is the only voter of a cluster that answers a read with its commit index, before it has
 	// found out which entries were committed before its restart or election.
@@ -96,7 +96,7 @@ const (
 	// FactHeartbeatCancelsTimeoutNow is a replica that handled a TimeoutNow concurrently with a heartbeat, and started
 	// no election.
 	FactHeartbeatCancelsTimeoutNow FactKind = "heartbeat-cancels-timeout-now"
-	// FactTransferOvertakesEntries is a leader that stays in office after its request to take over reached the
+	// FactTransferOvertakesEntries is a leader that remains leader after its request to take over reached the
 	// successor ahead of earlier entries.
 	FactTransferOvertakesEntries FactKind = "transfer-overtakes-entries"
 	// FactTransferNeverEnded is a leader that once accepted a transfer to a lagging follower, never brought it

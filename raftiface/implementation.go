@@ -51,7 +51,7 @@ type Env struct {
 type Implementation struct {
 	// Name and Version identify the implementation in reports.
 	Name, Version string
-	// Make starts a replica and returns at once. It is called for every start and
+	// Make starts a replica and returns immediately. It is called for every start and
 	// restart of every replica. A restarted replica is a new Raft value, which
 	// continues from the saved state. Make may already save state and send
 	// messages. The replica's handlers are called only after Make has returned.
@@ -78,7 +78,7 @@ type Implementation struct {
 	// that handles the request of a [Peer.Call] at most once. The network then never
 	// duplicates these requests. It still duplicates datagrams.
 	CallsAtMostOnce bool
-	// Options are what a Raft has in common with a service and a program.
+	// Options are the settings that Rafts, services and programs have in common.
 	Options
 }
 
@@ -119,7 +119,7 @@ type Features struct {
 	// Shutdown: the Raft is a [Shutdowner]. Random runs then stop replicas cleanly, too.
 	Shutdown bool
 	// SaveErrors: the Raft saves with [FalliblePersister.TrySave], and keeps running after
-	// an error. Random runs then let single saves fail.
+	// an error. Random runs then make individual saves fail.
 	SaveErrors bool
 }
 

@@ -18,7 +18,7 @@ type KnownIssue struct {
 	Property string
 	// Fact is a mechanism that the trace must show at the failure.
 	Fact FactKind
-	// Pattern is a regular expression (package regexp) for the implementation's own words: the value of a panic, an
+	// Pattern is a regular expression (package regexp) for text from the implementation: the value of a panic, an
 	// error, the last line before an exit, or the function in which a goroutine panics, hangs or leaks. If the failure
 	// is not a panic, an error or an exit, Pattern may also match a line that a replica involved logged shortly before
 	// it, or an error that the client of an unavailable program returned. Each alternative of the expression must
@@ -33,7 +33,7 @@ type KnownIssue struct {
 	// Seeds is set. If the scenario runs without showing the bug, a note says so, but the verdict does not change.
 	Scenario string
 	// Seeds restricts the entry to these runs of Scenario. It is the weakest evidence, because a change to the
-	// implementation or to raftcheck can make a seed take another course.
+	// implementation or to raftcheck can make a seed produce a different run.
 	Seeds []uint64
 	// Reason explains in one sentence what is wrong.
 	Reason string

@@ -130,12 +130,12 @@ func (m Membership) Validate(replicas int) error {
 	return nil
 }
 
-// MembershipChanger is the part of a replica that changes the members of the
-// cluster (section 6; thesis, chapter 4). A Raft whose Features declare Membership
+// MembershipChanger is the part of a replica that changes the cluster's
+// membership (section 6; thesis, chapter 4). A Raft whose Features declare Membership
 // implements it.
 type MembershipChanger interface {
 	// ChangeMembership asks the replica to change the cluster's configuration to
-	// another one, which is not joint. It returns at once. It returns false and
+	// another one, which is not joint. It returns immediately. It returns false and
 	// appends at most a no-op entry if
 	//   - the replica is not the leader,
 	//   - another change is in progress: its entry is in the log, and neither committed nor lost,
@@ -146,7 +146,7 @@ type MembershipChanger interface {
 	// refuse the current configuration. It may refuse to promote a learner that lags
 	// behind or does not reply.
 	//
-	// True is not a promise, as with Start: the leader may be deposed before the
+	// As with Start, a true result does not guarantee a commit: the leader may be deposed before the
 	// change is committed. The change is complete when a configuration that equals
 	// to is delivered as an [ApplyMsg]. If the leader uses joint consensus, it
 	// leaves the joint configuration without another call. So does a new leader

@@ -32,13 +32,13 @@ type Options struct {
 	UnlockedSaves bool
 	// MaxMessage is the size in bytes of the largest message that the transport carries,
 	// such as 4 << 20 for gRPC. The network refuses a larger one: it is lost, and Call
-	// returns false. Random runs then let a follower miss more than this, if it is at
+	// returns false. Random runs then make a follower miss more than this, if it is at
 	// most 8 MiB. Their commands and snapshots stay smaller. 0 means no limit, and
 	// other values must be at least 1 MiB.
 	MaxMessage int
 	// Efficient means that a scenario fails if the replicas need more messages, bytes,
-	// storage or time than usual implementations. Otherwise that is only a warning,
-	// because a slow Raft can be correct. Either way the run goes on, and a cluster
+	// storage or time than typical implementations. Otherwise that is only a warning,
+	// because a slow Raft can be correct. Either way the run continues, and a cluster
 	// that never recovers violates liveness.
 	Efficient bool
 	// MayLeak means that goroutines may still run after Kill has returned.
@@ -53,7 +53,7 @@ type Timing struct {
 	// Election is the longest time from the loss of a leader until a quorum of
 	// connected replicas has a new one. The default is 5 s.
 	Election time.Duration
-	// Heartbeat is the longest time between two messages of a leader to a follower.
+	// Heartbeat is the longest time between two messages from a leader to a follower.
 	// The default is 100 ms, or the measured time between heartbeats if that is longer.
 	Heartbeat time.Duration
 }

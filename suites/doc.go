@@ -1,4 +1,5 @@
-// Package suites tests an implementation with raftcheck's scenarios. Choose the function by the code that you have:
+// Package suites tests an implementation with raftcheck's scenarios. Which function to call depends on what you are
+// testing:
 //
 //   - [Run]: a Raft that uses raftcheck's network and disk. [RunScenarios] adds scenarios of your own.
 //   - [RunService]: a key-value service that uses raftcheck's network and disk, as in the labs.
@@ -18,6 +19,6 @@
 //	go test -run 'TestRaft/election/ReElection' -v
 //
 // Flags such as -raft.seeds select the seeds; "go test -args -h" lists them. docs/scenarios.md lists the scenarios. The
-// packages that are named after the suites have their steps. Read them, but do not import them: [Run] takes the name of
-// a suite.
+// packages that are named after the suites contain the scenarios' steps. Read them, but do not import them: [Run] takes
+// the name of a suite.
 package suites

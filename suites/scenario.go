@@ -12,8 +12,8 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// A Scenario is a test of your own. Like every scenario, it also checks safety and the messages, ends with a healed
-// cluster that must commit again, and has its history checked by Porcupine.
+// A Scenario is a test of your own. Like every scenario, it also checks safety and the protocol invariants, ends with a
+// healed cluster that must commit again, and has its history checked by Porcupine.
 type Scenario struct {
 	// Name is the name of the subtest. Results call the scenario "own/" and this name.
 	Name string
@@ -24,23 +24,23 @@ type Scenario struct {
 	// SnapshotEvery is the number of log indexes between two snapshots of a replica. 0 means no snapshots. Otherwise
 	// the scenario is skipped unless the implementation declares Snapshots.
 	SnapshotEvery int
-	// Run has the steps. All replicas are running when it begins, and the first failure ends it.
+	// Run performs the scenario's steps. All replicas are running when it begins, and the first failure ends it.
 	Run func(c Cluster)
 }
 
 // A Cluster is what a [Scenario] controls. Replicas are numbered from 0, and all times are virtual. Wait with Sleep
-// and Until, and not with package time: then the same seed gives the same run.
+// and Until rather than package time, so that the same seed gives the same run.
 type Cluster interface {
 	// CheckOneLeader waits until one of the connected replicas, or of the given ones, is leader, and returns it.
 	CheckOneLeader(among ...int) (leader int)
-	// CheckNoLeader checks for the time of an election that none of these replicas becomes leader.
+	// CheckNoLeader checks for the duration of an election that none of these replicas becomes leader.
 	CheckNoLeader(among ...int)
 	// Commit starts a new command, waits until n replicas have applied it, and returns its index.
 	Commit(n int) (index int)
-	// Check fails the scenario unless ok. The text says what was expected and what came.
+	// Check fails the scenario unless ok. The text says what was expected and what happened.
 	Check(ok bool, format string, args ...any)
 	// Require skips the remaining steps unless ok. It is for a condition that a correct Raft need not meet, such as
-	// the winner of an election. The result then says that the situation was not reached.
+	// the winner of an election. The result then says that the target state was not reached.
 	Require(ok bool, format string, args ...any)
 
 	// Term returns the term of a replica.
@@ -69,8 +69,8 @@ type Cluster interface {
 	// Crash stops replicas. Restart starts them with what they have saved.
 	Crash(replicas ...int)
 	Restart(replicas ...int)
-	// CrashBeforeSave makes a replica crash at its k-th save from now, k from 1, and loses that save. CrashAfterSave
-	// keeps it.
+	// CrashBeforeSave makes a replica crash at its k-th save from now, counting from 1, and loses that save.
+	// CrashAfterSave keeps it.
 	CrashBeforeSave(replica, k int)
 	CrashAfterSave(replica, k int)
 
@@ -80,7 +80,7 @@ type Cluster interface {
 
 	// Sleep lets time pass.
 	Sleep(d time.Duration)
-	// Until waits until a condition holds, and reports whether it did within the time.
+	// Until waits until a condition holds, and reports whether it did before the timeout.
 	Until(within time.Duration, condition func() bool) bool
 }
 

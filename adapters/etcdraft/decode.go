@@ -23,8 +23,8 @@ import (
 
 // Decode is a [programiface.Program.Decode] for rafthttp, the transport of etcd 3.5 to 3.7, without TLS.
 //
-// A server sends most messages in its endless reply to a GET of the receiver. It sends snapshots in a POST, and all
-// other messages while that reply does not exist.
+// A server sends most messages in a streaming response to the receiver's GET request. It sends snapshots in a POST, and
+// all other messages while that stream is down.
 func Decode(w *programiface.Wire) error {
 	requests := w.Received
 	if w.Dialed {

@@ -8,7 +8,7 @@
 // The library does no I/O. It accepts ticks, messages and proposals. Each of them results in
 // a Ready: data to save, then messages to send, then entries to apply. The adapter uses the
 // library's RawNode, which has no goroutines, and guards it with a mutex. Each call handles
-// its Ready before it unlocks the mutex (see [Raft.Step]). So calls take effect in their order.
+// its Ready before it unlocks the mutex (see [Raft.Step]). Calls therefore take effect in order.
 //
 // # What the seed chooses
 //
@@ -43,10 +43,10 @@
 //   - Index of Start (raft.go). The library does not return the index of a proposal.
 //     Because every call handles its Ready, the proposal is the first entry of the next
 //     one. Followers never forward commands, because Start must drop them.
-//   - Apply order (apply.go). A leader begins its term with an empty entry. Its index is not
+//   - Apply order (apply.go). A leader begins its term with a no-op entry. Its index is not
 //     delivered, which raftiface allows.
 //   - Members (membership.go). The initial configuration is in the storage of each replica,
-//     not in an entry of the log. A replica outside the configuration does not start
+//     not in a log entry. A replica outside the configuration does not start
 //     elections. A configuration takes effect, and is delivered, when its entry is applied.
 //     That is after the commit. A change of several members uses a joint configuration.
 //     StepDownOnRemoval is on.
@@ -58,7 +58,7 @@
 //     so a new commit index alone is not saved.
 //   - Kill (raft.go). Kill closes a channel. One goroutine for ticks and one for the apply
 //     channel wait for it.
-//   - Locks (apply.go). Messages to the service pass through a queue without limit, so the
+//   - Locks (apply.go). Messages to the service pass through an unbounded queue, so the
 //     mutex is never held during a send.
 //   - RPCs (wire.go). Make returns a Raft, and two of its methods are RPC handlers: Step for
 //     datagrams, and Install for snapshots.
@@ -66,7 +66,7 @@
 //     JointConsensus and Learners, and the adapter adds Shutdown. A second variant adds PreVote,
 //     CheckQuorum and LeaderTransfer. A third one answers reads by lease.
 //
-// # Traps
+// # Pitfalls
 //
 // These facts are easy to miss in the library's documentation:
 //
@@ -76,7 +76,7 @@
 //     snapshot at index 0 that has the configuration.
 //   - Messages have pointers into the sender's log, and MemoryStorage keeps the pointers that it
 //     gets. So the adapter encodes messages before it sends them.
-//   - If a leader refuses a configuration change, it appends an empty entry and returns no error.
+//   - If a leader refuses a configuration change, it appends a no-op entry and returns no error.
 //     It refuses all changes until it has applied the log that it had when it was elected.
 //   - In a joint configuration, a voter that becomes a learner is in LearnersNext and
 //     VotersOutgoing, not in Learners. It still votes.
@@ -88,15 +88,15 @@
 //   - If a leader removes itself from a cluster of two, no replica may be able to win an election
 //     ([etcd 10563]). Services should transfer the leadership first. The suites do not do so.
 //   - The library leaves a joint configuration when it applies an entry, but not during a
-//     transfer of leadership. If that fails, it tries again with the next entry.
-//   - The library does not repeat a lost MsgSnap. It sends nothing else to that follower before
+//     leadership transfer. If that fails, it tries again with the next entry.
+//   - The library does not resend a lost MsgSnap. It sends nothing else to that follower before
 //     ReportSnapshot, even if the follower answers heartbeats. So the adapter sends snapshots
 //     with Call and reports the result. All other messages may be lost.
 //   - With AsyncStorageWrites, the library switches to the configuration of a snapshot at once,
 //     while older changes may still wait for the apply thread. They must be skipped.
 //   - A restart panics if the saved commit index is below that of the snapshot. The adapter
 //     saves both together.
-//   - The index of a ReadState may be that of an empty entry. A service never applies that index,
+//   - The index of a ReadState may be that of a no-op entry. A service never applies that index,
 //     so it would wait forever. The adapter rounds the index down to an entry that is delivered.
 //   - A leader that steps down drops pending reads without an answer, so a read needs a timeout.
 //   - ReadOnlyLeaseBased can return stale values, even with perfect clocks. CheckQuorum takes up

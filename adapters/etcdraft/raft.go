@@ -128,7 +128,7 @@ func (r *Raft) Start(command any) (index, term int, isLeader bool) {
 
 // TransferLeadership implements [raftiface.LeaderTransferrer]. The library decides whether the target can take over,
 // and stops a transfer after an election timeout. On a follower it would forward the request, and during a transfer it
-// would switch to the new target. The contract has neither of these, so they are not asked for.
+// would switch to the new target. The contract allows neither, so the adapter refuses both.
 func (r *Raft) TransferLeadership(to int) (accepted bool) {
 	r.do(func() {
 		current := r.node.BasicStatus().LeadTransferee

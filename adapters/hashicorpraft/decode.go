@@ -18,7 +18,7 @@ import (
 // other protocols.
 func Decode(w *programiface.Wire) error { return DecodeAfter()(w) }
 
-// DecodeAfter is [Decode] for a program that has several protocols on one port. The connections of its Raft begin with
+// DecodeAfter is [Decode] for a program that multiplexes several protocols on one port. Its Raft connections begin with
 // the prefix, such as the byte 1 in Consul and rqlite.
 func DecodeAfter(prefix ...byte) func(*programiface.Wire) error {
 	return func(w *programiface.Wire) error {

@@ -8,11 +8,11 @@
 //
 // The library has its own goroutines. It needs a transport, three stores and a state machine. The
 // adapter implements these five in the same way as the implementations that are usually used with
-// the library. So problems with those also occur here.
+// the library, so problems with those also occur here.
 //
 // The suites see only what raftiface can express. The adapter also checks that requests get a
 // truthful answer and snapshots the right metadata (checks.go), and that invalid requests are refused
-// (invalid.go). It does not test a successful Restore, automatic snapshots, changes of address,
+// (invalid.go). It does not test a successful Restore, automatic snapshots, address changes,
 // notifications, read errors of the stores, or protocol versions before 3.
 //
 // # What the seed chooses
@@ -80,7 +80,7 @@
 // The service provides its state at an index. The library takes a snapshot of the FSM a little
 // later, at the last applied entry. So the state of the FSM has two parts: the latest content
 // from the service, and the entries after it. A snapshot has both. A follower that installs it
-// delivers the content with its own index and term, unless the service is already further. Then
+// delivers the content with its own index and term, unless the service is already ahead. Then
 // it delivers the entries that the service lacks. After a restart, the service has already
 // restored the content, and the FSM delivers the entries. The persister's snapshot is only the
 // content. The entries are part of the Raft state. One Save stores both.
@@ -95,7 +95,7 @@
 // The library selects at random between ready channels, and draws timeouts from the global source of
 // math/rand. So a seed always gives the same run only with raftcheck exact.
 //
-// # Traps
+// # Pitfalls
 //
 //   - After a shutdown, an accepted future of ApplyLog may never get a result, so the adapter
 //     does not wait for it. A future of VerifyLeader has no other way to return its result. So

@@ -11,7 +11,7 @@ import (
 	"github.com/raftcheck/raftcheck/suites/statemachine"
 )
 
-// TestFSM tests a state machine for the library without a Raft, see [statemachine.Test]. The function start returns a
+// TestFSM tests a state machine for the library without a Raft; see [statemachine.Test]. The start function returns a
 // new one with an empty state, state returns its whole state as a value that can be compared, and command returns the
 // data of a random log entry.
 func TestFSM[F raft.FSM](t *testing.T, start func() F, state func(F) any, command func(*rand.Rand) []byte) {

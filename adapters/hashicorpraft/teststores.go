@@ -20,7 +20,7 @@ type Stores struct {
 	Close     func() error // may be nil
 }
 
-// TestStores tests stores on a disk that loses power. The function open opens them in a directory, which is
+// TestStores tests stores on a disk that loses power. The open function opens them in a directory, which is
 // empty at first. TestStores calls them in the same order as the library. See [storage.Test].
 func TestStores(t *testing.T, open func(dir string) (Stores, error), options ...storage.Option) {
 	t.Helper()

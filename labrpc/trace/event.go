@@ -1,5 +1,5 @@
-// Package trace has the events of a run: what the network, the replicas and the scenario
-// did, in order. Reports, the checks of messages and the timeline are views of them.
+// Package trace defines the events of a run: what the network, the replicas and the scenario
+// did, in order. Reports, the protocol invariants and the timeline are views of them.
 package trace
 
 import (
@@ -141,22 +141,22 @@ type Message struct {
 	Decoded *Decoded
 	// Clock is the vector clock of the sender: how many writes of each node it may know.
 	Clock []int
-	// Content is the content for people, and Place the function that sent the message, with
+	// Content is the content in readable form, and Place the function that sent the message, with
 	// its file and line. Both are empty except in the second run of a seed that failed.
 	Content, Place string
 }
 
-// Decoded has further facts about a message of a whole program.
+// Decoded holds additional information about a message from a whole program.
 type Decoded struct {
-	// Configurations are the entries of the message that change the members.
+	// Configurations are the entries of the message that change the membership.
 	Configurations []Configuration
 	// HidesSyncs means that the sender can sync files without an event, as C code does.
 	HidesSyncs bool
-	// HasDiskError means that a write or a sync of the sender's process has failed.
+	// HasDiskError means that a write or an fsync by the sender's process has failed.
 	HasDiskError bool
 }
 
-// A Configuration has the members from an entry on.
+// A Configuration is the membership that a log entry establishes.
 type Configuration struct {
 	raftiface.EntryID
 	Members raftiface.Membership

@@ -24,7 +24,7 @@ type Program struct {
 	// Name and Version identify the program in reports.
 	Name, Version string
 	// Main is the main package of a server. It is a directory such as "../cmd/server", which may be in another
-	// module. Or it is an import path that the test's module provides, or one with a version such as
+	// module, an import path that the test's module provides, or an import path with a version such as
 	// "example.com/server@v1.2.3".
 	Main string
 	// Command is an executable or a script in any language, in place of Main. It is a path, or a name in PATH. It needs
@@ -40,9 +40,9 @@ type Program struct {
 	// Init returns the arguments of a command that prepares a server's directory, such as "init". It may be nil. The
 	// program runs with them once before its first start, and must exit with status 0.
 	Init func(Node) []string
-	// Env returns further variables of a server's environment, such as "DEBUG=1".
+	// Env returns additional environment variables for a server, such as "DEBUG=1".
 	Env func(Node) []string
-	// Files returns the files that are in a server's directory before its first start, by their relative paths.
+	// Files returns the files that are in a server's directory before its first start, keyed by relative path.
 	Files func(Node) map[string]string
 	// Settings lists the possible values of configuration options, by names that consist of letters, digits and
 	// underscores. For each run, the seed picks one value of each as [raftiface.Choose] does, and a failure names them.
@@ -50,7 +50,7 @@ type Program struct {
 	Settings map[string][]string
 
 	// Connect returns a client of one server. It runs on a simulated machine, too, so it uses ordinary sockets and
-	// the program's own library. Its process is the test once more: the test must reach the same call of
+	// the program's own library. Its process is a second copy of the test, which must reach the same call of
 	// programtest.Run there. The context ends with the first operation.
 	Connect func(ctx context.Context, server Node) (Connection, error)
 	// WriteBeforeRead is for a program whose reads may be stale by design. Before each [Connection.Get], the client
@@ -58,27 +58,28 @@ type Program struct {
 	// a server acknowledges a write only after it has applied it to the copy that it reads from.
 	WriteBeforeRead bool
 
-	// Admin has the operations of an administrator by their names, such as "compact". Each runs on the machine of the
-	// clients, at random times, and may fail. It must not change the keys. It may discard the changes before the
+	// Admin maps names such as "compact" to administrative operations. Each runs on the clients'
+	// machine, at random times, and may fail. It must not change the keys. It may discard the changes before the
 	// position, which is at most the highest that a watch has delivered. Its context ends after
 	// Timing.Election.
 	Admin map[string]func(ctx context.Context, server Node, position int64) error
 
-	// Model specifies the operations of [Connection.Do]. If a client has got no result, the output is nil. Step then
+	// Model specifies the operations of [Connection.Do]. If a client received no result, the output is nil. Step then
 	// returns the state for the case that the operation has taken effect; raftcheck also tries the other case.
 	Model porcupine.Model
 	// Generate returns the input of a client's next operation. last is the previous one of this client; before the
-	// first, it has only its ClientId. Model and Generate run in the process of the test.
+	// first, it has only its ClientId. Model and Generate run in the test process.
 	Generate func(r *rand.Rand, last porcupine.Operation) (input any)
 
 	// Decode reads the Raft messages in a TCP connection between two servers, and may be nil. With it, the suite checks
 	// the protocol invariants, and knows the leader. The adapters for hashicorp/raft and etcd each have one. It returns
-	// nil if the connection has no more such messages. An error or a panic turns off rules, and the result says so.
+	// nil if the connection has no more such messages. An error or a panic disables some of these checks, and the
+	// result says so.
 	Decode func(*Wire) error
 
-	// Sizes are the numbers of servers that the program supports. The default is 1, 3 and 5.
+	// Sizes are the cluster sizes that the program supports. The default is 1, 3 and 5.
 	Sizes []int
-	// ReplicationFactor is the number of servers that have each key and vote on it, if that is not all of them. The
+	// ReplicationFactor is the number of servers that store each key and vote on it, if that is not all of them. The
 	// program must accept writes while fewer than half of these are unavailable. With 1 or 2, it guarantees nothing
 	// while a server is unavailable.
 	ReplicationFactor int
@@ -86,8 +87,8 @@ type Program struct {
 	// with its synchronous standby. Unlike in Raft, a majority of the servers is then not always enough, so the program
 	// only has to survive the loss of a minority after it has fully recovered from the previous fault.
 	DynamicQuorum bool
-	// MaxValueSize is the size in bytes of the largest value, from 16 to 1,000,000. The default is the highest of
-	// these. Only some seeds, and the scenarios Restarts and Corruption, have values of more than 16 bytes.
+	// MaxValueSize is the size in bytes of the largest value, from 16 to 1,000,000. The default is the
+	// maximum. Only some seeds, and the scenarios Restarts and Corruption, have values of more than 16 bytes.
 	MaxValueSize int
 	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster
 	// answers. Otherwise all servers start at once.
@@ -95,8 +96,8 @@ type Program struct {
 	// Leaves means that servers can leave a running cluster, and that servers with an empty disk can join it. It needs
 	// [Connection.Leave]. See also [Node.Joining] and [Connection.Join].
 	Leaves bool
-	// RestartOnExit means that a server may exit with an error, and starts again as with systemd or Kubernetes.
-	// Otherwise only an error of its disk allows that. A panic without such an error always fails the run.
+	// RestartOnExit means that a server may exit with an error, and is restarted as it would be by systemd or
+	// Kubernetes. Otherwise only a disk error allows that. A panic without such an error always fails the run.
 	RestartOnExit bool
 	// AnyClocks means that the program stays correct and available even if clocks jump or run at different speeds.
 	// That rules out reads with leases, and timeouts on the wall clock.

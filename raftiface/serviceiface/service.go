@@ -19,10 +19,10 @@ var ErrRefused = errors.New("refused")
 type Service struct {
 	// Name and Version identify the service in reports.
 	Name, Version string
-	// Start starts a server and returns at once. It is called for every start and restart of
+	// Start starts a server and returns immediately. It is called for every start and restart of
 	// every server. A restarted server continues from the saved state.
 	Start func(ServerEnv) (Server, error)
-	// NewClient returns a client, which has no state on a disk.
+	// NewClient returns a client, which has no persistent state.
 	NewClient func(ClientEnv) Client
 	// Sizes are the numbers of servers that the service supports, in each group if it has shards; empty means all.
 	// Random runs use only these sizes, and scenarios with another size are skipped.
@@ -34,12 +34,12 @@ type Service struct {
 	// Latency is how long the writes of a lone client may take on average without faults, ignoring the slowest tenth.
 	// With 0, slow writes are only a performance warning.
 	Latency time.Duration
-	// SessionTimeout is how long the servers recognize a repeated write, at least one second. A write that takes longer
+	// SessionTimeout is how long the servers recognize a retried write, at least one second. A write that takes longer
 	// may then take effect again. 0 means that no write takes effect twice, however long its client is cut off.
 	SessionTimeout time.Duration
-	// State is optional. It returns the index of the last entry in a saved snapshot, and the replicated state as a
-	// text. The servers of a group must have the same text at the same index, so it leaves out what is local, and has
-	// the keys of maps in order. State is called on the goroutines that save.
+	// State is optional. It returns the index of the last entry in a saved snapshot, and the replicated state as
+	// text. The servers of a group must have the same text at the same index, so it must omit local state and sort map
+	// keys. State is called on the goroutines that save.
 	State func(snapshot []byte) (index int, state string, err error)
 	// Shards is set if the service spreads its keys over several groups of servers.
 	Shards *Shards
@@ -60,7 +60,7 @@ type Shards struct {
 // A Controller changes which groups store the shards. Its methods return when the new configuration is
 // stored. The groups move the shards within a few seconds. Shards that do not move stay available.
 type Controller interface {
-	// Join adds groups, which get a part of the shards. The first one is group 1, and no other
+	// Join adds groups, which get some of the shards. The first one is group 1, and no other
 	// controller of the run adds that group.
 	Join(groups ...int)
 	// Leave removes groups. The others get their shards. One group always stays.
@@ -80,7 +80,7 @@ type ServerEnv struct {
 	Groups    [][]raftiface.Peer
 	Group     int
 	Persister raftiface.Persister
-	// MaxRaftState is the size in bytes of the saved Raft state from which on the server must
+	// MaxRaftState is the size in bytes of the saved Raft state at which the server must
 	// take a snapshot, or -1 for never.
 	MaxRaftState int
 	Rand         *rand.Rand
@@ -99,7 +99,7 @@ type Server interface {
 
 // ClientEnv contains everything outside the client that it may use.
 type ClientEnv struct {
-	// Servers are links to all servers of group 0, in their order. The network may lose messages, but
+	// Servers are links to all servers of group 0, in order. The network may lose messages, but
 	// it handles each call at most once.
 	Servers []raftiface.Peer
 	// Groups are links to the servers of all groups.
@@ -108,8 +108,8 @@ type ClientEnv struct {
 }
 
 // A Client sends one operation at a time. Its methods return when the operation has taken effect.
-// Until then they try one server after the other, for as long as it takes. If the servers cannot
-// recognize a repeated write, a client returns an error instead of repeating it. The outcome of such an operation is
+// Until then they try each server in turn, for as long as it takes. If the servers cannot
+// recognize a retried write, a client returns an error instead of retrying it. The outcome of such an operation is
 // unknown, unless the error wraps [ErrRefused].
 type Client interface {
 	// Get returns the value of a key, or "" if the key does not exist. The suites never write
@@ -135,8 +135,8 @@ type Swapper interface {
 	CompareAndSet(key, old, value string) (swapped bool, err error)
 }
 
-// A Locker is a [Client] with locks. At most one client holds the lock with a name. Acquire waits until the client
-// holds it, and only that client calls Release.
+// A Locker is a [Client] with locks. At most one client holds the lock with a given name. Acquire waits until the
+// client holds it, and only that client calls Release.
 type Locker interface {
 	Acquire(name string)
 	Release(name string)

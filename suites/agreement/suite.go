@@ -7,7 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
-// Suite is the table of the scenarios.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "agreement",
 	About: "A quorum agrees on one log, even after the logs have diverged.",

@@ -5,7 +5,7 @@
 // seconds, or minutes in which nothing new happens.
 //
 // Each seed selects a random subset of the kinds of faults and gives them random weights (Groce
-// et al., Swarm Testing, 2012). So rare combinations get whole runs, and frequent faults do not
+// et al., Swarm Testing, 2012), so rare combinations get whole runs, and frequent faults do not
 // hide others.
 //
 // With the runtime of raftcheck exact, half of the schedules also delay goroutines before they lock mutexes.
@@ -21,8 +21,8 @@
 //
 // That is scenario Swarm. Scenario Ambush has schedules of the same format, but its faults wait for
 // steps of the protocol, such as a vote or the first commit of a leader. A schedule has many short
-// rounds in one cluster, and most of them end with a probe: the faults stop, and the old cluster must
-// keep the promises of a new one. This round cuts off a leader just after it has sent an entry:
+// rounds in one cluster, and most of them end with the "probe" action, which stops the faults and checks
+// that the cluster still works as well as a new one. This round cuts off a leader just after it has sent an entry:
 //
 //	{"at":"0s","do":"write","count":1},
 //	{"at":"0s","do":"await","for":"700ms","on":["sends-entries"]},
@@ -41,25 +41,25 @@
 //   - on: asks, campaigns, votes, sends-entries, accepts, answers, rejects, commits,
 //     sends-snapshot, installs and configures need readable messages or the apply channel.
 //     Clients and disks show elected, first-commit, acknowledges, saves and starts.
-//   - replica: a number, or a role: leader, former, actor and peer (of the last cue), victim (of the
+//   - replica: a number, or a role: leader, former, actor and peer (of the last trigger), victim (of the
 //     last block), voter (a follower that votes) or outsider (a replica that does not).
 //   - messages: all, from or to the victims, entries, those of the others, requests (all
 //     but replies to the victims), or the first of each kind. With voters, the other side
 //     keeps just a quorum.
 //   - earlier: deliver, trickle, lose, shuffle or keep.
-//   - promises about the recovery: spare (the cluster works without the victims), bridge (a former leader
-//     steps down), idle (no further command is needed), busy (a client reads all the time) and late (the
-//     blocked messages still wait).
-//   - promises that follow in the given order: refusals, changes, transfers, quorums (a quorum
+//   - promises, the guarantees that "probe" checks. During recovery: spare (the cluster works without the victims),
+//     bridge (a former leader steps down), idle (no further command is needed), busy (a client reads all the time) and
+//     late (the blocked messages still wait).
+//   - promises that are checked afterwards, in the given order: refusals, changes, transfers, quorums (a quorum
 //     commits without its leader), minority (it elects no leader), restarts, costs, speed (a workload
 //     costs as much as at first) and handover (a leader that is shut down has a successor at once). The last
 //     one is always grows (a small cluster gets more voters). A schedule with operations skips speed.
 //
-// A service has only the promises spare, late and speed. A whole program has spare, minorities (each server is cut off
-// once, and the others accept writes), retries (a forwarded write takes effect only once, although its reply is lost),
-// durable-retries (even if the other servers restart meanwhile), durability (a write survives if all servers are killed
-// right after its acknowledgement) and reconnects (a majority recovers from a silent connection). A file with an action
-// or a promise for another subject is an error.
+// A service has only the guarantees spare, late and speed. A whole program has spare, minorities (each server is cut
+// off once, and the others accept writes), retries (a forwarded write takes effect only once, although its reply is
+// lost), durable-retries (even if the other servers restart meanwhile), durability (a write survives if all servers are
+// killed right after its acknowledgement) and reconnects (a majority recovers from a silent connection). A file with an
+// action or a guarantee for another kind of system is an error.
 //
 // Scenario Combinations enumerates the states and faults of a recovering replica. Each round is one action, whose
 // factors [github.com/raftcheck/raftcheck/internal/combination] explains:

@@ -5,7 +5,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/schedule"
 )
 
-// Suite has the scenarios of this package.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:      "chaos",
 	About:     "Random clusters, clients and faults, generated from the seed.",

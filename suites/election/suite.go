@@ -7,7 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Suite has the scenarios of this package.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "election",
 	About: "Each term has at most one leader, and every leader has all committed entries.",

@@ -8,7 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
-// Lock has the scenarios for a single server whose clients have locks.
+// Lock lists the scenarios for a single server whose clients have locks.
 var Lock = scenario.Suite{
 	Name:  "lock",
 	About: "At most one client holds a lock, and a client gets the lock when the others have released it.",

@@ -17,7 +17,7 @@ const (
 // maxState is the limit for the Raft state in scenarios with snapshots. It is that of the labs.
 const maxState = 1000
 
-// Suite has the scenarios for [gotest.RunService].
+// Suite lists the scenarios for [gotest.RunService].
 var Suite = scenario.Suite{
 	Name:   "kv",
 	Pinned: schedule.Service.Scheduled,
@@ -166,7 +166,7 @@ var Suite = scenario.Suite{
 	}, schedule.ForServices()...),
 }
 
-// Single has the scenarios for a single server that saves nothing.
+// Single lists the scenarios for a single server that saves nothing.
 var Single = scenario.Suite{
 	Name:      "single",
 	About:     "Clients of a single key-value server see their operations take effect once and in order.",

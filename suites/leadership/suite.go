@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Suite is the table of the scenarios.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name: "leadership",
 	About: "With PreVote, a replica that cannot win an election does not increase its term. " +

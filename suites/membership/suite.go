@@ -15,7 +15,7 @@ var (
 	learning = raftiface.Features{Membership: true, Learners: true}
 )
 
-// Suite is the table of the scenarios.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "membership",
 	About: "The cluster adds and removes members safely: there are never two independent majorities.",

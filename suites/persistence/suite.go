@@ -11,7 +11,7 @@ import (
 // snapshotEvery is how many commands lie between two snapshots.
 const snapshotEvery = 5
 
-// Suite is the table of the scenarios.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "persistence",
 	About: "Term, vote and log survive every crash.",

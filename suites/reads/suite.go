@@ -1,4 +1,4 @@
-// Package reads tests reads in situations in which an old value is likely: in a minority,
+// Package reads tests reads in situations in which a stale value is likely: in a minority,
 // from a paused leader, right after an election, and from a lagging follower (Raft paper,
 // section 8; Ongaro's thesis, section 6.4). Clients ask all replicas, whether they are
 // leader or not. A read goes through the log, or uses ReadIndex if the implementation
@@ -10,14 +10,14 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// What scenarios need that are about reads beside the log.
+// These features are needed by scenarios for reads that bypass the log.
 var (
 	needed    = raftiface.Features{ReadIndex: true}
 	transfers = raftiface.Features{ReadIndex: true, LeaderTransfer: true}
 	snapshots = raftiface.Features{ReadIndex: true, Snapshots: true}
 )
 
-// Suite is the table of the scenarios.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "reads",
 	About: "No replica answers a read with a value that was already overwritten.",

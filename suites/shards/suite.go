@@ -13,7 +13,7 @@ const (
 // maxState is the limit for the Raft state in scenarios with snapshots. It is that of the labs.
 const maxState = 1000
 
-// Suite has the scenarios for [gotest.RunService].
+// Suite lists the scenarios for [gotest.RunService].
 var Suite = scenario.Suite{
 	Name:  "shards",
 	About: "Clients see one copy of the data while shards move between groups of servers.",

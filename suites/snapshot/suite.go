@@ -1,6 +1,6 @@
 // Package snapshot tests log compaction (Raft paper, section 7). It limits the stored
 // state, and replicas that lag too far behind receive a snapshot. A late or duplicated
-// snapshot must not move a replica back or remove acknowledged entries.
+// snapshot must not roll a replica back or remove acknowledged entries.
 package snapshot
 
 import (
@@ -13,7 +13,7 @@ import (
 // snapshots has the features that every scenario of this suite needs.
 var snapshots = raftiface.Features{Snapshots: true}
 
-// Suite has the scenarios of this package.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "snapshot",
 	About: "Snapshots keep the log short. They never move a replica back or remove acknowledged entries.",

@@ -7,8 +7,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// Test calls a store at random, with power losses and other faults during the calls. After each restart, the store
-// must have all that it has acknowledged. The function open opens the store in a directory, which is empty at first.
+// Test makes random calls to a store, with power losses and other faults during the calls. After each restart, the
+// store must still have everything that it has acknowledged. The open function opens the store in a directory, which is
+// empty at first.
 //
 // Each scenario is a subtest. The flags are those of the other suites, such as -raft.seeds.
 func Test(t *testing.T, open func(dir string) (Store, error), options ...Option) {

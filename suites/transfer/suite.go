@@ -11,7 +11,7 @@ import (
 // needed is what all scenarios need.
 var needed = raftiface.Features{LeaderTransfer: true}
 
-// Suite is the table of the scenarios.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "transfer",
 	About: "A leader transfers leadership to the replica that was asked for, or stays leader. No command is lost.",

@@ -9,7 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
-// Suite is the table of the scenarios.
+// Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "unreliable",
 	About: "The network drops, delays, duplicates and reorders messages while replicas disconnect and crash.",
