@@ -168,7 +168,7 @@ func (p *ednParser) string() (text string, err error) {
 		}
 	}
 	if end >= len(p.text) {
-		return "", errors.New("a string does not end")
+		return "", errors.New("unterminated string")
 	}
 	raw := breaks.Replace(string(p.text[p.at : end+1]))
 	if json.Unmarshal([]byte(raw), &text) == nil {

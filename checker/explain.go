@@ -89,7 +89,7 @@ func (r Result) notes() (text string) {
 		text += fmt.Sprintf(", and initial values for %d more", len(r.initial)-1)
 	}
 	if !slices.ContainsFunc(r.history, Operation.showsValue) {
-		text += "\nnote: no operation returned a value, so a lost write would not show"
+		text += "\nnote: no operation returned a value, so a lost write would go unnoticed"
 	}
 	return text
 }
@@ -111,7 +111,7 @@ func (r Result) deciders() string {
 // describeDispute returns both verdicts on a key.
 func (o opinions) describeDispute(key string) string {
 	says := map[Verdict]string{Ok: "linearizable", Illegal: "not linearizable"}
-	text := fmt.Sprintf("the two checks of key %s disagree. Please report this bug of raftcheck", name(key)) +
+	text := fmt.Sprintf("the two checks of key %s disagree. This is a bug in raftcheck; please report it", name(key)) +
 		fmt.Sprintf("\n  Porcupine: %s\n  raftcheck's fast checker: %s", says[o.porcupine], says[o.fast])
 	if o.contradiction != nil {
 		text += ": " + o.contradiction.String()

@@ -124,7 +124,7 @@ func (op Operation) Validate() error {
 	case op.Replica < -1:
 		return fmt.Errorf("replica is %d, want 0 or more, or -1 for none", op.Replica)
 	case op.Index < 0:
-		return fmt.Errorf("index is %d, want 1 or more, or 0 for not known", op.Index)
+		return fmt.Errorf("index is %d, want 1 or more, or 0 if unknown", op.Index)
 	case in.Kind.HasKey() && !slices.Contains(kinds, in.Kind):
 		return fmt.Errorf("kind is %s, want one of %v", quote(string(in.Kind)), kinds)
 	case !in.Kind.hasValue() && in.Value != "":
@@ -134,7 +134,7 @@ func (op Operation) Validate() error {
 	case in.Kind != Watch && len(op.Changes) > 0:
 		return fmt.Errorf("a %s has changes; only a watch has these", in.Kind)
 	case in.Kind == Watch && op.from() < 1:
-		return fmt.Errorf("a watch has the value %s, want its first position, from 1 on", quote(in.Value))
+		return fmt.Errorf("a watch has the value %s, want a starting position of at least 1", quote(in.Value))
 	case !slices.Contains([]Outcome{Done, NeverHappened, Unknown}, op.Outcome):
 		return fmt.Errorf("outcome is %s, want done, never or unknown", quote(string(op.Outcome)))
 	case op.Output.Hidden && (in.Kind != Append && in.Kind != CompareAndSet || op.Output != Output{Hidden: true}):
@@ -258,7 +258,7 @@ func (r *Recorder) lockPending(id int) *Operation {
 	}
 	op := &r.ops[id-1]
 	if op.Outcome == Done {
-		panic(fmt.Sprintf("checker: operation %d has a result already: %v", id, *op))
+		panic(fmt.Sprintf("checker: operation %d already has a result: %v", id, *op))
 	}
 	return op
 }

@@ -41,7 +41,7 @@ func TestRecorder(t *testing.T) {
 	for _, after := range []func(){
 		func() { r.Return(1, Output{}, 0) }, func() { r.NeverHappened(1) }, func() { r.Unknown(1) },
 	} {
-		require.PanicsWithValue(t, `checker: operation 1 has a result already: `+
+		require.PanicsWithValue(t, `checker: operation 1 already has a result: `+
 			`put(x, "a") by client 0 on replica 1, [0.001s, 0.006s], returned (log index 7)`, after)
 	}
 	require.PanicsWithValue(t, "checker: no operation has ID 6; Call has returned 1 to 5", func() { r.Unknown(6) })

@@ -183,7 +183,7 @@ func TestReadEventsNamesWhatIsWrong(t *testing.T) {
 		{"]", "line 1: unexpected ']'"},
 		{invoke + "#_", "line 2: unexpected EOF"},
 		{invoke + "# " + invoke, "line 2: want a tag after #"},
-		{invoke + `{:value "never `, "line 2: a string does not end"},
+		{invoke + `{:value "never `, "line 2: unterminated string"},
 		{invoke + `{:value "\q"}`, `line 2: the string "\\q" has an invalid escape`},
 		{invoke + "{:value \"\xff\"}", "line 2: want UTF-8"},
 		{invoke + `{:value "\udc00"}`, "line 2: a string has half of a surrogate pair"},

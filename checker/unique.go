@@ -247,7 +247,7 @@ func (vs *versions) order() *Contradiction {
 			for next := v.next; next != v; next = next.next {
 				writes = append(writes, next.write)
 			}
-			return newContradiction("these writes found only the values of each other", writes...)
+			return newContradiction("these writes saw only each other's values", writes...)
 		}
 	}
 	slices.SortStableFunc(periods, func(a, b *period) int {
@@ -360,5 +360,5 @@ func (p *period) String() string {
 	if p.isForward() {
 		return fmt.Sprintf("%s from %s to %s", values, begun, p.last.called())
 	}
-	return fmt.Sprintf("%s at a moment from %s to %s", values, p.last.called(), begun)
+	return fmt.Sprintf("%s at some point between %s and %s", values, p.last.called(), begun)
 }

@@ -23,7 +23,7 @@ type Change struct {
 func (c Change) String() string {
 	switch {
 	case c.Key == "":
-		return "a mark"
+		return "a progress mark"
 	case c.Value == "":
 		return Input{Kind: Delete, Key: c.Key}.String()
 	}
@@ -40,7 +40,7 @@ func describeChanges(all []Change) string {
 	if len(all) == 0 {
 		return "delivered nothing"
 	}
-	return fmt.Sprintf("delivered the positions %d to %d", all[0].Position, all[len(all)-1].Position)
+	return fmt.Sprintf("delivered positions %d to %d", all[0].Position, all[len(all)-1].Position)
 }
 
 // A WatchRule is a property that watches must satisfy.
@@ -146,7 +146,7 @@ func (c *watchCheck) add(w *Operation) {
 			continue
 		}
 		if s.Position < from && !(isMark && s.Position == from-1) {
-			c.report(WatchStart, s.At, fmt.Sprintf("a watch from position %d has delivered %v", from, s), w)
+			c.report(WatchStart, s.At, fmt.Sprintf("a watch from position %d delivered %v", from, s), w)
 			continue
 		}
 		if len(kept) > 0 {
@@ -157,7 +157,7 @@ func (c *watchCheck) add(w *Operation) {
 				isRepeated = last.Key == "" || s.repeats(kept[len(kept)-s.rank:])
 			}
 			if s.Position < last.Position || isRepeated {
-				c.report(WatchOrder, s.At, fmt.Sprintf("a watch has gone back: %v\n  follows %v", s, last), w)
+				c.report(WatchOrder, s.At, fmt.Sprintf("a watch went backwards: %v\n  follows %v", s, last), w)
 				continue
 			}
 		}
@@ -207,7 +207,7 @@ func (c *watchCheck) findSkipped(w []sighting) {
 			}
 			if len(seen[c.positions[i]]) < len(known) {
 				missing := known[len(known)-1]
-				claim := fmt.Sprintf("a watch has skipped %v\n  and has delivered %v", missing, s)
+				claim := fmt.Sprintf("a watch skipped %v\n  and delivered %v", missing, s)
 				c.report(WatchCompleteness, max(s.At, missing.At), claim, missing.by, watch)
 			}
 		}

@@ -45,8 +45,8 @@ func (c *watchCheck) checkWrites(h History) {
 		before := sort.Search(len(log), func(i int) bool { return known[i] >= op.Call }) - 1
 		place, isLogged := places[op]
 		if isLogged && place < before {
-			claim := fmt.Sprintf("%s was called after another change had happened, but is before it in the log:\n"+
-				"  %v\n  %v", op.label(), log[place], log[before])
+			claim := fmt.Sprintf("%s was called after another change had happened, "+
+				"but precedes it in the log:\n  %v\n  %v", op.label(), log[place], log[before])
 			c.report(LoggedWrites, max(log[place].At, log[before].At), claim, op, log[before].write)
 		}
 
@@ -103,7 +103,7 @@ func (c *watchCheck) checkReads(h History, log []entry) {
 	for i, op := range h {
 		next, isReplaced := successors[Change{Key: op.Input.Key, Value: op.Output.Value}]
 		if op.Input.Kind == Get && op.Outcome == Done && isReplaced && next.write.Return < op.Call {
-			claim := fmt.Sprintf("%s has returned %q, but the log had replaced this value by\n  %v",
+			claim := fmt.Sprintf("%s returned %q, but the log had replaced this value with\n  %v",
 				op.label(), op.Output.Value, next)
 			c.report(LoggedWrites, max(op.Return, next.At), claim, next.write, next.by, &h[i]).Anomaly = StaleRead
 		}
@@ -137,7 +137,7 @@ func (c *watchCheck) entries(h History) (log []entry) {
 				deleted[s.Key]++
 				log = append(log, entry{sighting: s})
 			case s.Value == "" && calls > 0:
-				claim := fmt.Sprintf("clients have called %v %d time(s), but the log has it once more:\n  %v",
+				claim := fmt.Sprintf("the log has %v more often than clients called it (calls: %d):\n  %v",
 					s.Change, calls, s)
 				c.report(WriteOnce, s.At, claim, s.by)
 				log = append(log, entry{sighting: s})
@@ -183,7 +183,7 @@ func isPossible(s sighting, write *Operation) bool {
 
 func (c *watchCheck) reportImpossible(s sighting, write *Operation) {
 	if write == nil || write.Call > s.At {
-		c.report(LoggedWrites, s.At, fmt.Sprint("no client has made the write ", s), s.by)
+		c.report(LoggedWrites, s.At, fmt.Sprint("no client made the write ", s), s.by)
 		return
 	}
 	claim := fmt.Sprintf("%s was refused, but the log has %v", write.label(), s)

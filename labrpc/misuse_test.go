@@ -80,9 +80,9 @@ func TestMisusedPeers(t *testing.T) {
 		want   string
 	}{
 		{"handlers.Ask", fine, pong{},
-			"labrpc: call handlers.Ask: reply must be a pointer that is not nil, got labrpc.pong"},
+			"labrpc: call handlers.Ask: reply must be a non-nil pointer, got labrpc.pong"},
 		{"handlers.Ask", fine, (*pong)(nil),
-			"labrpc: call handlers.Ask: reply must be a pointer that is not nil, got *labrpc.pong"},
+			"labrpc: call handlers.Ask: reply must be a non-nil pointer, got *labrpc.pong"},
 		{"handlers.Ask", nil, &pong{}, "labrpc: call handlers.Ask: nil cannot be sent"},
 		{"handlers.Ask", (*ping)(nil), &pong{}, "labrpc: call handlers.Ask: nil cannot be sent"},
 		{"handlers.Tell", nil, nil, "labrpc: send handlers.Tell: nil cannot be sent"},
@@ -97,12 +97,15 @@ func TestMisusedPeers(t *testing.T) {
 		{"handlers.TakePicky", picky{7}, &pong{}, "labrpc: call handlers.TakePicky: labrpc.picky: seven is not sent"},
 		{"handlers.TakePicky", picky{9}, &pong{}, "labrpc: call handlers.TakePicky: labrpc.picky: odd"},
 
-		{"handlers.Nothing", fine, &pong{}, `labrpc: replica 1 has no method "handlers.Nothing" of RPC shape, ` +
-			methodShape + "; it has " + handlerNames},
-		{"handlers.Returns", fine, &pong{}, `labrpc: replica 1 has no method "handlers.Returns" of RPC shape, ` +
-			methodShape + "; it has " + handlerNames},
-		{"handlers.ReturnsTwo", fine, nil, `labrpc: replica 1 has no method "handlers.ReturnsTwo" of RPC shape, ` +
-			methodShape + "; it has " + handlerNames},
+		{"handlers.Nothing", fine, &pong{},
+			`labrpc: replica 1 has no method "handlers.Nothing" with an RPC signature, ` +
+				methodShape + "; it has " + handlerNames},
+		{"handlers.Returns", fine, &pong{},
+			`labrpc: replica 1 has no method "handlers.Returns" with an RPC signature, ` +
+				methodShape + "; it has " + handlerNames},
+		{"handlers.ReturnsTwo", fine, nil,
+			`labrpc: replica 1 has no method "handlers.ReturnsTwo" with an RPC signature, ` +
+				methodShape + "; it has " + handlerNames},
 		{"handlers.Ask", &note{}, &pong{},
 			"labrpc: handlers.Ask takes a *labrpc.ping, but was sent a *labrpc.note: " + noFields + "ping"},
 		{"handlers.Tell", fine, nil,
@@ -292,10 +295,10 @@ func TestMisusedServe(t *testing.T) {
 			"labrpc: cannot serve a *struct { labrpc.handlers }: " +
 				"RPC names start with the name of a type, and it has none"},
 		{"no method", []any{&secretive{}},
-			"labrpc: *labrpc.secretive has no exported method of RPC shape, " +
-				"func(args *Args, reply *Reply) or func(message *Message), which may return an error" + hint},
+			"labrpc: *labrpc.secretive has no exported method with an RPC signature, func(args *Args, " +
+				"reply *Reply) or func(message *Message), which may return an error" + hint},
 		{"methods of the pointer", []any{server{}},
-			"labrpc: labrpc.server has no exported method of RPC shape, " + methodShape + hint},
+			"labrpc: labrpc.server has no exported method with an RPC signature, " + methodShape + hint},
 		{"two of a name", []any{handlers{}, &handlers{}}, "labrpc: two receivers serve handlers.AnswerChannel"},
 	}
 	for _, test := range tests {
@@ -307,7 +310,7 @@ func TestMisusedServe(t *testing.T) {
 		node := New(Config{Replicas: 1}).Boot(0)
 		require.NoError(t, node.Serve(handlers{}))
 		require.EqualError(t, node.Serve(&server{}),
-			"labrpc: replica 0 serves already; give Serve all receivers at once")
+			"labrpc: replica 0 is already serving; give Serve all receivers at once")
 	})
 	t.Run("nothing", func(t *testing.T) {
 		withNetwork(t, Config{Conditions: steady}, func(w *testNetwork) {
@@ -315,7 +318,7 @@ func TestMisusedServe(t *testing.T) {
 			require.NoError(t, w.Boot(1).Serve())
 			_, ok, _ := w.ping(1)
 			require.False(t, ok)
-			require.Equal(t, []string{`labrpc: replica 1 has no method "server.Ping" of RPC shape, ` +
+			require.Equal(t, []string{`labrpc: replica 1 has no method "server.Ping" with an RPC signature, ` +
 				methodShape + "; it has none"}, w.takeReports())
 		})
 	})
@@ -323,7 +326,7 @@ func TestMisusedServe(t *testing.T) {
 
 func TestMisusedNetwork(t *testing.T) {
 	require.PanicsWithValue(t, "labrpc: Config.Replicas must be at least 1, got 0", func() { New(Config{}) })
-	require.PanicsWithValue(t, "labrpc: replica 1 is up already", func() {
+	require.PanicsWithValue(t, "labrpc: replica 1 is already up", func() {
 		n := New(Config{Replicas: 2})
 		n.Boot(1)
 		n.Boot(1)

@@ -33,7 +33,7 @@ func (n *Network) Boot(replica int) *Node {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !n.nodes[replica].halted {
-		panic(fmt.Sprintf("labrpc: replica %d is up already", replica))
+		panic(fmt.Sprintf("labrpc: replica %d is already up", replica))
 	}
 	node := &Node{net: n, replica: replica, gone: make(chan struct{})}
 	n.nodes[replica] = node
@@ -66,7 +66,7 @@ func (node *Node) Serve(receivers ...any) error {
 	node.net.mu.Lock()
 	defer node.net.mu.Unlock()
 	if node.methods != nil {
-		return fmt.Errorf("labrpc: replica %d serves already; give Serve all receivers at once", node.replica)
+		return fmt.Errorf("labrpc: replica %d is already serving; give Serve all receivers at once", node.replica)
 	}
 	node.methods = methods
 	return nil
@@ -176,7 +176,7 @@ func (p *peer) Call(svcMeth string, args, reply any) bool {
 	growStack()
 	to := reflect.ValueOf(reply)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
-		p.report(fmt.Errorf("labrpc: call %s: reply must be a pointer that is not nil, got %T", svcMeth, reply))
+		p.report(fmt.Errorf("labrpc: call %s: reply must be a non-nil pointer, got %T", svcMeth, reply))
 		return false
 	}
 	d, err := p.request(svcMeth, args)

@@ -174,7 +174,7 @@ func unknownMethod(name string, replica int, methods map[string]method) error {
 	if len(methods) > 0 {
 		known = strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
 	}
-	return fmt.Errorf("labrpc: replica %d has no method %q of RPC shape, %s; it has %s",
+	return fmt.Errorf("labrpc: replica %d has no method %q with an RPC signature, %s; it has %s",
 		replica, name, methodShape, known)
 }
 
@@ -186,7 +186,7 @@ func collectMethods(receivers []any) (map[string]method, error) {
 			return nil, err
 		}
 		if len(methods) == 0 {
-			return nil, fmt.Errorf("labrpc: %T has no exported method of RPC shape, %s. "+
+			return nil, fmt.Errorf("labrpc: %T has no exported method with an RPC signature, %s. "+
 				"If another type has the handlers of a Raft, add the method Receivers() []any", r, methodShape)
 		}
 		for _, name := range slices.Sorted(maps.Keys(methods)) {

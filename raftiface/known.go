@@ -70,7 +70,7 @@ func (k KnownIssue) validate(index int) error {
 	case err != nil:
 		fail("has a pattern that is not a regular expression: %w", err)
 	case k.Pattern != "" && spelledOut(pattern) < minPatternLetters:
-		fail("has the pattern %q, which does not identify a bug; want the implementation's own words, "+
+		fail("has the pattern %q, which does not identify a bug; want text from the implementation, "+
 			"with at least %d letters or digits in each alternative", k.Pattern, minPatternLetters)
 	}
 	return errors.Join(errs...)

@@ -124,7 +124,7 @@ func (s *appendStream) read(m *raftpb.Message) error {
 	case kind == messageFrame:
 		err = readSized(s.body, m)
 	default:
-		err = fmt.Errorf("a frame of a msgappv2 stream has the type %d, want 0 to 2", kind)
+		err = fmt.Errorf("a msgappv2 frame has type %d, want 0 to 2", kind)
 	}
 	s.term, s.index = m.GetTerm(), m.GetIndex()+uint64(len(m.Entries))
 	return err
@@ -162,7 +162,7 @@ func readSized(r io.Reader, value proto.Message) error {
 func readProto(r io.Reader, size int64, value proto.Message) error {
 	const largest = 512 << 20 // that rafthttp accepts
 	if size < 0 || size > largest {
-		return fmt.Errorf("a message has the length %d, want 0 to %d", size, largest)
+		return fmt.Errorf("a message has length %d, want 0 to %d", size, largest)
 	}
 	var data bytes.Buffer
 	if _, err := io.CopyN(&data, r, size); err != nil {

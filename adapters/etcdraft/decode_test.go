@@ -129,8 +129,8 @@ func TestDecodeReadsOtherMessagesInStreamsAndPosts(t *testing.T) {
 func TestDecodeFailsAtBytesThatItCannotRead(t *testing.T) {
 	unknown := inTerm2(raftpb.MsgApp, changeAt(5, raftpb.ConfChangeAddNode, 0xd, ""))
 	for frame, want := range map[string]string{
-		"\x07":                     "has the type 7",
-		"\x02" + eightBytes(1<<40): "has the length 1099511627776",
+		"\x07":                     "has type 7",
+		"\x02" + eightBytes(1<<40): "has length 1099511627776",
 		"\x02" + sized(unknown):    "entry 5: no message has shown which server is member d",
 	} {
 		_, err := decodeBytes(false, stream(frame), get("/raft/stream/msgapp/b"))

@@ -177,7 +177,7 @@ func decodeImage(saved []byte, members raftiface.Membership, replicas int) (*raf
 		index, term = e.GetIndex(), e.GetTerm()
 	}
 	if image.GetCommit() < base.GetIndex() || image.GetCommit() > index {
-		return nil, fmt.Errorf("the commit index is %d, but the log has the indexes from %d to %d",
+		return nil, fmt.Errorf("the commit index is %d, but the log has indexes %d to %d",
 			image.GetCommit(), base.GetIndex(), index)
 	}
 	return image, nil

@@ -21,8 +21,8 @@ var (
 	reusesID = raftiface.KnownIssue{
 		Fact:    raftiface.FactAcknowledgedBeforeWipe,
 		Pattern: `tocommit\(\d+\) is out of range`,
-		Reason: "The ID of a removed replica must not be used again. " +
-			"The leader counts what the replica with this ID acknowledged before.",
+		Reason: "The ID of a removed replica must not be reused. " +
+			"The leader still counts what the previous replica with this ID acknowledged.",
 		URL: "https://github.com/etcd-io/raft/blob/v3.7.0/doc.go#L167",
 	}
 	ignoresOlderTerm = raftiface.KnownIssue{
@@ -33,8 +33,8 @@ var (
 	}
 	outdatedDisrupts = raftiface.KnownIssue{
 		Fact: raftiface.FactAsksFormerVoters,
-		Reason: "Without PreVote, a voter with an old configuration starts elections that it cannot win. " +
-			"The new voters do not hear of them, so they ask for its vote in terms in which it has already voted.",
+		Reason: "Without PreVote, a voter with an old configuration starts elections that it cannot win. The new " +
+			"voters never learn of these elections, so they ask for its vote in terms in which it has already voted.",
 		URL: ignoresOlderTerm.URL,
 	}
 	removedDisrupts = raftiface.KnownIssue{
@@ -56,8 +56,8 @@ var (
 	}
 	leaseOutlastsLeader = raftiface.KnownIssue{
 		Fact: raftiface.FactUnconfirmedRead,
-		Reason: "A leader may take two election timeouts to notice that it has lost its quorum, and answers reads " +
-			"meanwhile. The others elect a new leader after one timeout, or at once in a leadership transfer.",
+		Reason: "A leader may take two election timeouts to notice that it has lost its quorum, and answers reads in " +
+			"the meantime. The others elect a new leader after one timeout, or at once in a leadership transfer.",
 		URL: "https://github.com/etcd-io/raft/issues/166",
 	}
 )

@@ -84,7 +84,7 @@ func decodeCall(w *programiface.Wire, requests *bufio.Reader, call int) error {
 	var request packet
 	kind, _ := requests.ReadByte()
 	if kind > preVoteRPC {
-		return fmt.Errorf("the request has the type %d, want 0 to %d", kind, preVoteRPC)
+		return fmt.Errorf("the request has type %d, want 0 to %d", kind, preVoteRPC)
 	}
 	if err := unpack(requests, &request); err != nil {
 		return err

@@ -155,14 +155,14 @@ var (
 	}
 	backsOff = raftiface.KnownIssue{
 		Fact: raftiface.FactBacksOff,
-		Reason: "the pause before the leader sends entries again grows to 10 s while a follower is away, " +
-			"and an answered heartbeat does not end it",
+		Reason: "the leader's retry back-off grows to 10 s while a follower is unavailable, " +
+			"and a successful heartbeat does not reset it",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/replication.go#L213",
 	}
 	shutdownBlocks = raftiface.KnownIssue{
 		Fact:    raftiface.FactStopsAfterRejection,
 		Pattern: `waitShutdown`,
-		Reason:  pipelineBlocks.Reason + ", so Shutdown waits for ever",
+		Reason:  pipelineBlocks.Reason + ", so Shutdown waits forever",
 		URL:     pipelineBlocks.URL,
 	}
 	keepsHalfAVote = raftiface.KnownIssue{

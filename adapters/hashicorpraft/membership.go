@@ -93,7 +93,8 @@ func membershipOf(c raft.Configuration) (m raftiface.Membership) {
 	for _, server := range c.Servers {
 		replica, err := strconv.Atoi(string(server.ID))
 		if err != nil {
-			panic("hashicorpraft: the configuration has a server whose ID is no replica number: " + string(server.ID))
+			panic("hashicorpraft: the configuration has a server whose ID is not a " +
+				"replica number: " + string(server.ID))
 		}
 		if server.Suffrage == raft.Voter {
 			m.Voters = append(m.Voters, replica)

@@ -81,8 +81,8 @@ func (b batcher[F]) ApplyBatch(first uint64, commands [][]byte) []any {
 	return b.batching.ApplyBatch(logs)
 }
 
-var errCanceled = errors.New("the snapshot cancels its sink in Persist, but returns no error. " +
-	"So the library removes entries of the log, and has no snapshot with them")
+var errCanceled = errors.New("the snapshot cancels its sink in Persist, but returns no error, " +
+	"so the library removes log entries that no snapshot contains")
 
 // A writerSink is a snapshot that goes to a writer. As in the library, the first call of Close or Cancel decides.
 type writerSink struct {

@@ -12,7 +12,7 @@ import (
 func cpuTime() time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		panic(fmt.Sprintf("bubble: read the process's own processor time: %v", err))
+		panic(fmt.Sprintf("bubble: read the process's own CPU time: %v", err))
 	}
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

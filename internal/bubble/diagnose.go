@@ -59,7 +59,7 @@ func diagnose(dumps [][]goroutine) Finding {
 	if spinning := spinners(dumps); len(spinning) > 0 {
 		loop := preferImplementation(spinning)[0].loopPath()
 		return Finding{Text: "a goroutine runs in an endless loop without blocking, in " + loop.Text +
-			"\n  in each round, it must sleep or wait on a channel or a sync.Cond", Places: loop.Places}
+			"\n  in each iteration, it must sleep or wait on a channel or a sync.Cond", Places: loop.Places}
 	}
 
 	last := dumps[len(dumps)-1]
@@ -78,25 +78,25 @@ func diagnose(dumps [][]goroutine) Finding {
 	switch {
 	case len(real) > 0:
 		at := preferImplementation(real)[0].where()
-		text := fmt.Sprintf("a goroutine waits for I/O, which does not work in virtual time, in %v", at)
+		text := fmt.Sprintf("a goroutine is waiting for I/O, which does not work in virtual time, in %v", at)
 		return Finding{Text: text, Places: placesOf(at)}
 	case len(outside) > 0:
 		g := preferImplementation(outside)[0]
-		text := fmt.Sprintf("a goroutine waits for something that was created outside the test bubble, "+
+		text := fmt.Sprintf("a goroutine is waiting for something that was created outside the test bubble, "+
 			"such as a channel in a package variable: in %q at %v", g.state, g.where())
 		return Finding{Text: text, Places: placesOf(g.where())}
 	case len(locked) > 0:
 		return diagnoseMutex(locked)
 	}
-	return Finding{Text: fmt.Sprintf("none of the %d goroutines of the scenario is an obvious cause", len(last))}
+	return Finding{Text: fmt.Sprintf("none of the %d goroutines in the scenario is an obvious cause", len(last))}
 }
 
 // diagnoseMutex names a goroutine that waits for a mutex. Only the runtime of raftcheck exact knows the holder. The
 // waiter is a matter of chance, so the finding has no place.
 func diagnoseMutex(locked []goroutine) Finding {
 	return Finding{Text: fmt.Sprintf("a goroutine blocks while it holds a mutex:\n"+
-		"  %d goroutine(s) wait for a mutex, for example in %v%s",
-		len(locked), preferImplementation(locked)[0].where(), mutexAdvice())}
+		"  %s waiting for a mutex, for example in %v%s",
+		DescribeCount(len(locked)), preferImplementation(locked)[0].where(), mutexAdvice())}
 }
 
 // mutexAdvice says that the runtime may be the cause if a run is stuck at a mutex.
@@ -104,8 +104,8 @@ func mutexAdvice() string {
 	if isExact {
 		return ""
 	}
-	return "\n  with plain go test, virtual time stops while a goroutine waits for a mutex, also in correct code." +
-		"\n  This command goes on, and names the holder in a deadlock: go tool raftcheck exact -- go test"
+	return "\n  with plain go test, virtual time stops while a goroutine waits for a mutex, even in correct code.\n  " +
+		"To keep time running, and to see who holds the mutex in a deadlock, run: go tool raftcheck exact -- go test"
 }
 
 // spinners returns the goroutines that ran in the most dumps. Each has only the part of its

@@ -10,9 +10,8 @@ import (
 func TestDiagnoseSpin(t *testing.T) {
 	// The innermost frame differs, but the loop is always the same.
 	second := strings.NewReplacer("(*Raft).spin(...)", "(*Raft).poll(...)", "raft.go:20", "raft.go:18").Replace(dump)
-	require.Equal(t, "a goroutine runs in an endless loop without blocking, "+
-		"in example.com/raft.(*Raft).loop (/home/me/raft/raft.go:18)\n  in each round, "+
-		"it must sleep or wait on a channel or a sync.Cond",
+	require.Equal(t, "a goroutine runs in an endless loop without blocking, in example.com/raft.(*Raft).loop "+
+		"(/home/me/raft/raft.go:18)\n  in each iteration, it must sleep or wait on a channel or a sync.Cond",
 		diagnose([][]goroutine{parseGoroutines(dump), parseGoroutines(second)}).Text)
 }
 
@@ -25,7 +24,7 @@ func TestDiagnoseSpinIgnoresShortWork(t *testing.T) {
 func TestDiagnoseMutex(t *testing.T) {
 	idle := parseGoroutines(dump)[1:]
 	require.Equal(t, `a goroutine blocks while it holds a mutex:
-  1 goroutine(s) wait for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`+
+  1 goroutine waiting for a mutex, for example in example.com/raft.(*Raft).GetState (/home/me/raft/raft.go:30)`+
 		mutexAdvice(),
 		diagnose([][]goroutine{inBubble(idle, 3)}).Text)
 	require.Equal(t, !isExact, strings.Contains(mutexAdvice(), "raftcheck exact -- go test"))
@@ -33,17 +32,17 @@ func TestDiagnoseMutex(t *testing.T) {
 
 func TestDiagnoseOtherStates(t *testing.T) {
 	for state, want := range map[string]string{
-		"IO wait": `a goroutine waits for I/O, which does not work in virtual time, ` +
+		"IO wait": `a goroutine is waiting for I/O, which does not work in virtual time, ` +
 			`in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
-		"syscall": `a goroutine waits for I/O, which does not work in virtual time, ` +
+		"syscall": `a goroutine is waiting for I/O, which does not work in virtual time, ` +
 			`in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)`,
-		"chan receive": `a goroutine waits for something that was created outside the test bubble, ` +
+		"chan receive": `a goroutine is waiting for something that was created outside the test bubble, ` +
 			`such as a channel in a package variable: in "chan receive" at example.com/raft.(*Raft).apply ` +
 			`(/home/me/raft/apply.go:7)`,
-		"chan send (durable)": `none of the 1 goroutines of the scenario is an obvious cause`,
-		"sync.Mutex.Lock": "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, " +
+		"chan send (durable)": `none of the 1 goroutines in the scenario is an obvious cause`,
+		"sync.Mutex.Lock": "a goroutine blocks while it holds a mutex:\n  1 goroutine waiting for a mutex, " +
 			"for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
-		"sync.RWMutex.RLock": "a goroutine blocks while it holds a mutex:\n  1 goroutine(s) wait for a mutex, " +
+		"sync.RWMutex.RLock": "a goroutine blocks while it holds a mutex:\n  1 goroutine waiting for a mutex, " +
 			"for example in example.com/raft.(*Raft).apply (/home/me/raft/apply.go:7)" + mutexAdvice(),
 	} {
 		text := strings.ReplaceAll(dump, "[chan send (durable), 12 minutes, synctest bubble 3]",

@@ -201,11 +201,19 @@ func describe(goroutines []goroutine) string {
 
 	var b strings.Builder
 	for _, g := range groups {
-		fmt.Fprintf(&b, "%d goroutine(s) [%s]\n", g.n, g.state)
+		fmt.Fprintf(&b, "%s [%s]\n", DescribeCount(g.n), g.state)
 		for _, f := range g.stack {
 			fmt.Fprintf(&b, "    %s\n        %s\n", f.function, f.position)
 		}
 		fmt.Fprintf(&b, "    created by %s\n        %s\n", g.createdBy.function, g.createdBy.position)
 	}
 	return b.String()
+}
+
+// DescribeCount describes a number of goroutines, such as "1 goroutine" or "2 goroutines".
+func DescribeCount(n int) string {
+	if n == 1 {
+		return "1 goroutine"
+	}
+	return fmt.Sprintf("%d goroutines", n)
 }

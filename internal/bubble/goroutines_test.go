@@ -185,12 +185,12 @@ func TestCulprit(t *testing.T) {
 func TestDescribeGroups(t *testing.T) {
 	all := parseGoroutines(dump)
 	text := describe([]goroutine{all[2], all[0], all[2]})
-	require.Equal(t, `2 goroutine(s) [chan send]
+	require.Equal(t, `2 goroutines [chan send]
     example.com/raft.(*Raft).apply
         /home/me/raft/apply.go:7
     created by example.com/raft.Make
         /home/me/raft/raft.go:6
-1 goroutine(s) [running]
+1 goroutine [running]
     example.com/raft.(*Raft).spin
         /home/me/raft/raft.go:10
     example.com/raft.(*Raft).loop

@@ -65,7 +65,7 @@ func describeMutex(waits []hooks.LockWait, goroutines map[uint64]goroutine) Lock
 	}
 
 	waitersText, waiters := describeWaiters(waits, goroutines)
-	text := "a mutex is held since " + held.Text + waitersText
+	text := "a mutex has been held since " + held.Text + waitersText
 	return Lock{Finding: Finding{Text: text, Places: held.Places}, Waiters: waiters}
 }
 
@@ -76,16 +76,16 @@ func describeHolder(atLock goroutine, waits []hooks.LockWait, goroutines map[uin
 
 	switch {
 	case !exists:
-		return "\n  the goroutine that locked it has ended, so a path after this Lock lacks its Unlock"
+		return "\n  the goroutine that locked it has exited, so a code path after this Lock is missing an Unlock"
 	case waitsForItself:
 		return fmt.Sprintf("\n  the holder has not unlocked it, and locks it again: %s", holder.lockPlace().Text)
 	case holder.hasLeft(atLock):
-		return fmt.Sprintf("\n  that function has returned without an Unlock, and its goroutine is now at %v",
+		return fmt.Sprintf("\n  that function returned without an Unlock, and its goroutine is now at %v",
 			holder.where())
 	case holder.isLooping():
-		return fmt.Sprintf("\n  the holder runs in a loop at %v", holder.where())
+		return fmt.Sprintf("\n  the holder is looping at %v", holder.where())
 	case !holder.waitsForMutex() && !holder.canRun():
-		return fmt.Sprintf("\n  the holder waits in %q at %v", holder.state, holder.where())
+		return fmt.Sprintf("\n  the holder is blocked in %q at %v", holder.state, holder.where())
 	}
 	return ""
 }

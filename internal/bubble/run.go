@@ -104,7 +104,7 @@ func Place(dump string) Finding {
 }
 
 // InNode is the place of all that a node in another language does. Only raftcheck's adapter is on the stack then.
-const InNode = "the process of the node"
+const InNode = "the node's process"
 
 // Foreign is like the text of [Place], but only has frames of the implementation. It can be [InNode].
 func Foreign(dump string) string {

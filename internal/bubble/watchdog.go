@@ -142,11 +142,11 @@ func (w *watchdog) stuckOutcome(timeout time.Duration) *Outcome {
 // slowOutcome says where the run spends its time.
 func (w *watchdog) slowOutcome(spent time.Duration) *Outcome {
 	dumps := sample(w.bubble(), 5*dumpCount)
-	facts := []string{fmt.Sprintf("the run used %v of processor time for %.6fs of virtual time with %d events",
+	facts := []string{fmt.Sprintf("the run used %v of CPU time for %.6fs of virtual time with %d events",
 		spent.Round(time.Second), w.last.Now.Seconds(), w.last.Events)}
 	place := busiest(dumps)
 	if place.Text != "" {
-		facts = append(facts, "most of the time it is in "+place.Text)
+		facts = append(facts, "most of the time is spent in "+place.Text)
 	}
 	facts = append(facts, w.printed()...)
 	return &Outcome{End: Slow, Facts: facts, Places: place.Places, Goroutines: describe(dumps[0])}

@@ -77,7 +77,7 @@ func TestCrawlingRunIsAbandoned(t *testing.T) {
 	w.began -= cpuLimitFactor * timeout / 2
 	o := w.checkLimits(time.Now())
 	require.Equal(t, Slow, o.End)
-	require.Equal(t, []string{"the run used 20s of processor time for 2.000000s of virtual time with 9 events",
+	require.Equal(t, []string{"the run used 20s of CPU time for 2.000000s of virtual time with 9 events",
 		"the replicas printed 7 MiB. The run is faster if they print less, such as only the last entries of a log"},
 		o.Facts)
 }

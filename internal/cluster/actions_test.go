@@ -77,7 +77,7 @@ func TestCommitNeedsAQuorum(t *testing.T) {
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.CommitLiveness, r.Failure.Property)
 	require.Regexp(t, `no command was applied by 2 of 3 replicas within 15s; last attempt: `+
-		`replica \d accepted it at index \d+ in term \d, and 0 replicas have applied up to there`,
+		`replica \d accepted it at index \d+ in term \d, and 0 replicas have applied up to that index`,
 		r.Failure.Facts()[0])
 }
 

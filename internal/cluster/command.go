@@ -166,7 +166,7 @@ func (r *replica) recordStart(text string, index, term int, isLeader bool) {
 	case index < 1 || term < 0:
 		r.report(rules.StartIndex, fmt.Sprintf(
 			"Start(%s) on replica %d returned index %d, term %d and true; indexes start at 1, "+
-				"and terms are not negative", text, r.Node, index, term))
+				"and terms cannot be negative", text, r.Node, index, term))
 	default:
 		r.c.Record(trace.Accepted, r.Node, trace.Event{Text: text, Index: index, Term: term})
 	}
@@ -203,8 +203,7 @@ func (c *Cluster) completeHistory() {
 type Foreign string
 
 // noOpNote is for each run in which the Raft of a lab has applied a no-op.
-const noOpNote = "the Raft applies entries of its own, such as the no-op of §8. The lab's tests do not allow that. " +
-	"Raftcheck skips these entries in most scenarios, to find other bugs"
+const noOpNote = "your Raft applies its own entries, such as no-ops (§8), which the lab's tests do not allow"
 
 // applyForeign fails the run for a command that was never passed to Start. It skips what may be the no-op of a lab,
 // which would otherwise fail each scenario before it can find another bug.

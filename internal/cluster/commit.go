@@ -171,7 +171,7 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 			return index
 		}
 		lastAttempt = fmt.Sprintf(
-			"replica %d accepted it at index %d in term %d, and %d replicas have applied up to there",
+			"replica %d accepted it at index %d in term %d, and %d replicas have applied up to that index",
 			p.Replica, p.Index, p.Term, c.appliedOn(p.Index))
 	}
 
@@ -258,7 +258,7 @@ func (c *Cluster) awaitFollowers(timeout time.Duration, n int) {
 	})
 	if !followed {
 		c.Fail(rules.ElectionLiveness,
-			fmt.Sprintf("no leader was elected within %v with %d of %d replicas in its term", timeout, n, c.Size()),
+			sim.Sprintf("no leader was elected within %v with %d of %d replicas in its term", timeout, n, c.Size()),
 			c.describeStates(c.AllConnected()))
 	}
 }
@@ -350,7 +350,7 @@ func (c *Cluster) CheckApplied(p Proposal, n int) {
 	timeout := c.Timeout()
 	applied := c.WaitApplied(p, n, timeout)
 	if !applied {
-		c.Fail(c.livenessProperty(p), fmt.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
+		c.Fail(c.livenessProperty(p), sim.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
 			"was not applied by %d replicas within %v",
 			p.Index, p.Replica, p.Term, n, timeout), "applied up to: "+c.describeApplied())
 	}
@@ -389,6 +389,6 @@ func (c *Cluster) CheckNoCommit(replica int) (accepted bool) {
 func (c *Cluster) CheckProgress(ok bool, format string, args ...any) {
 	c.StopIfFailed()
 	if !ok {
-		c.Fail(rules.Progress, fmt.Sprintf(format, args...))
+		c.Fail(rules.Progress, sim.Sprintf(format, args...))
 	}
 }

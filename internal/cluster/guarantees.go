@@ -35,7 +35,7 @@ func (c *Cluster) probeRefusals() {
 		mayVote := slices.ContainsFunc(c.possibleConfigurations(), votesIn)
 		if features.LeaderTransfer && (i == leader || !mayVote) {
 			accepted := c.Transfer(leader, i)
-			c.checkFeature(!accepted, "replica %d agrees to transfer leadership to replica %d, "+
+			c.checkFeature(!accepted, "replica %d agreed to transfer leadership to replica %d, "+
 				"which is not one of the other voters; the members are %v", leader, i, c.Members())
 		}
 		if i != leader && c.Term(i) == term {
@@ -51,12 +51,12 @@ func (c *Cluster) checkFollowerRefuses(follower, leader, term int) {
 	if features.LeaderTransfer {
 		accepted := c.Transfer(follower, c.NextAfter(follower, 1))
 		c.checkFeature(!accepted || c.Term(follower) > term,
-			"replica %d follows replica %d, but agrees to transfer leadership", follower, leader)
+			"replica %d is a follower of replica %d, but agreed to transfer leadership", follower, leader)
 	}
 	if to := c.Members().Without(leader); features.Membership && len(to.Voters) > 0 {
 		accepted := c.AskChange(follower, to)
 		c.checkFeature(!accepted || c.Term(follower) > term,
-			"replica %d follows replica %d, but agrees to change the members", follower, leader)
+			"replica %d is a follower of replica %d, but agreed to change the membership", follower, leader)
 	}
 }
 
@@ -143,8 +143,8 @@ func (c *Cluster) attemptChange(to raftiface.Membership, timeout time.Duration) 
 	}
 
 	ended = c.Eventually(timeout, isOver)
-	c.CheckProgress(ended, "replica %d accepted a change of the members to %v and is "+
-		"still leader, but after %v without faults the members are %v", leader, to, timeout, c.Members())
+	c.CheckProgress(ended, "replica %d accepted a membership change to %v and is still leader, "+
+		"but after %v without faults the members are %v", leader, to, timeout, c.Members())
 }
 
 // probeTransfers asks the leaders to transfer their leadership to a replica until it is leader, if it is a voter.
@@ -176,7 +176,7 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 	c.CountGuarantee(Transfers)
 	startedAgain := c.Transfer(leader, next)
 	c.checkFeature(!startedAgain || c.Term(leader) > term,
-		"replica %d agrees to transfer leadership to replica %d while this transfer is in progress", leader, next)
+		"replica %d agreed to transfer leadership to replica %d while the same transfer was in progress", leader, next)
 	for range 3 {
 		accepted = append(accepted, c.StartMany(leader, 1)...)
 	}
@@ -199,8 +199,8 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 	if applied && p.Term == term+1 {
 		for _, old := range accepted {
 			same, _ := c.isCommitted(old)
-			c.checkFeature(same || old.Term != term, "replica %d accepted a command at index %d in term %d, but its "+
-				"transfer of leadership to replica %d lost that command", leader, old.Index, term, next)
+			c.checkFeature(same || old.Term != term, "replica %d accepted a command at index %d in term %d, "+
+				"but its leadership transfer to replica %d lost that command", leader, old.Index, term, next)
 		}
 	}
 }
@@ -250,7 +250,7 @@ func (c *Cluster) probeBridge(absent []int) {
 	before := rules.Ask(c.Observer(), rejections)
 	c.Until(3*c.Heartbeat(), func() bool { return !c.Leads(old, term) })
 	if rules.Ask(c.Observer(), rejections) > before { // A follower need not answer a former leader.
-		c.CheckStepsDown(old, term, "it received replies of replica %d, which is in a later term", bridge)
+		c.CheckStepsDown(old, term, "it received replies from replica %d, which is in a later term", bridge)
 	}
 }
 
@@ -309,7 +309,7 @@ func (c *Cluster) leadWithout(leader, term int, absent []int) (stays bool) {
 
 	c.Separate(nil)
 	c.Sleep(c.Scaled(600 * time.Millisecond)) // one election timeout
-	return c.CheckStays(leader, term, "after the replicas %v were away, although it always had a quorum", absent)
+	return c.CheckStays(leader, term, "after replicas %v were unavailable, although it always had a quorum", absent)
 }
 
 // checkAbortsTransfer checks that a leader gives up its leadership transfer to the unreachable replica absent[0], and
@@ -321,7 +321,7 @@ func (c *Cluster) checkAbortsTransfer(leader, term int, absent []int) (stays boo
 		return ok || !c.Leads(leader, term)
 	})
 	c.CheckProgress(aborted,
-		"replica %d accepts no command, %v after it was asked to transfer leadership to replica %d, "+
+		"replica %d still accepts no commands %v after it was asked to transfer leadership to replica %d, "+
 			"which is unreachable", leader, timeout, absent[0])
 
 	stays = c.CheckStays(leader, term, "after it was asked to transfer leadership to an unreachable replica")

@@ -105,9 +105,9 @@ func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
 	if !found {
 		later := ""
 		if term >= 0 {
-			later = fmt.Sprintf(" of a later term than %d", term)
+			later = fmt.Sprintf(" in a term after %d", term)
 		}
-		what := fmt.Sprintf("replicas %v, which can all reach each other, did not elect a leader%s within %v",
+		what := sim.Sprintf("replicas %v, which can all reach each other, did not elect a leader%s within %v",
 			among, later, c.ElectionTimeout())
 		c.FailBecause(c.Failure(rules.ElectionLiveness, what, c.describeStates(among)), c.Obstacles(among...))
 	}
@@ -159,7 +159,7 @@ func (c *Cluster) CheckTerms() (term int) {
 		return len(terms) == 1
 	})
 	if !agree {
-		what := fmt.Sprintf("the connected replicas did not agree on a term within %v", c.ElectionTimeout())
+		what := sim.Sprintf("the connected replicas did not agree on a term within %v", c.ElectionTimeout())
 		c.Fail(rules.ElectionLiveness, what, c.describeStates(among))
 	}
 	return term
@@ -263,7 +263,7 @@ func (c *Cluster) CheckSucceeds(leader, next int) (succeeded bool) {
 	if succeeded {
 		return true
 	}
-	fact := fmt.Sprintf("replica %d is not leader, %v after replica %d was asked to transfer leadership to it",
+	fact := sim.Sprintf("replica %d is not leader %v after replica %d was asked to transfer leadership to it",
 		next, c.ElectionTimeout(), leader)
 	c.CheckProgress(!c.Leads(leader, term), "%s", fact)
 	c.recordUnexpectedElection(fact)

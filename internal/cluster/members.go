@@ -55,7 +55,7 @@ func (r *replica) configure(msg raftiface.ApplyMsg) {
 func (c *Cluster) AskChange(replica int, to raftiface.Membership) (accepted bool) {
 	c.MustBeUp(replica, "AskChange")
 	c.Step()
-	c.NoteRequest("replica %d is asked to change the members to %v", replica, to)
+	c.NoteRequest("replica %d is asked to change the membership to %v", replica, to)
 	c.Record(trace.Asked, replica, trace.Event{Members: &to})
 	r := c.running(replica)
 	if r == nil { // the replica has reached a crash point meanwhile
@@ -117,8 +117,8 @@ func (c *Cluster) MembersOn(replica int) raftiface.Membership {
 }
 
 func (c *Cluster) failChange(to raftiface.Membership, timeout time.Duration) {
-	c.Fail(rules.Progress, fmt.Sprintf("the members should change to %v, "+
-		"but %v after the first request they are still %v", to, timeout, c.Members()),
+	c.Fail(rules.Progress, sim.Sprintf("the membership should change to %v, "+
+		"but %v after the first request it is still %v", to, timeout, c.Members()),
 		c.describeStates(c.AllConnected()), "applied up to: "+c.describeApplied())
 }
 

@@ -84,7 +84,7 @@ func TestInvalidChanges(t *testing.T) {
 	}{
 		{"no entry follows", func(raftiface.Membership) []any { return nil },
 			rules.Progress,
-			"the members should change to voters [0 1 2], but 15s after the first request they are still voters [0 1]"},
+			"the membership should change to voters [0 1 2], but 15s after the first request it is still voters [0 1]"},
 		{"a change that was not requested",
 			func(raftiface.Membership) []any { return []any{raftiface.Membership{Voters: []int{2}}} },
 			rules.ContractApplyMsg,
@@ -109,7 +109,7 @@ func TestInvalidChanges(t *testing.T) {
 			"the configuration at that index is voters [0 1 2]"},
 		{"a joint configuration that does not end", func(to raftiface.Membership) []any {
 			return []any{raftiface.Membership{Voters: to.Voters, Outgoing: []int{0, 1}}}
-		}, rules.Progress, "the members should change to voters [0 1 2]"},
+		}, rules.Progress, "the membership should change to voters [0 1 2]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := runWithTwoMembers(t, c.change, func(c *Cluster) { c.Change(raftiface.AllVoters(3)) })

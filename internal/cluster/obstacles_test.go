@@ -32,7 +32,7 @@ func TestSkippedFollower(t *testing.T) {
 	})
 	require.NotNil(t, r.Failure)
 	require.Equal(t, rules.CatchUpLiveness, r.Failure.Property)
-	require.Regexp(t, "^replica [01], the leader, sends nothing to replica 2 anymore$", r.Failure.Facts()[1])
+	require.Regexp(t, "^replica [01], the leader, no longer sends anything to replica 2$", r.Failure.Facts()[1])
 }
 
 // deaf is a peer that receives only vote requests.
@@ -58,7 +58,7 @@ func TestBusyLeader(t *testing.T) {
 		c.Connect(2)
 		for range 100 {
 			c.Commit(2)
-			require.NotContains(t, strings.Join(c.Obstacles().Causes, "\n"), "sends nothing")
+			require.NotContains(t, strings.Join(c.Obstacles().Causes, "\n"), "no longer sends anything")
 		}
 	})
 	require.Nil(t, a.Failure)

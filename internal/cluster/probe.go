@@ -236,7 +236,7 @@ func (c *Cluster) recoverWithout(absent []int, mode recoveryMode) {
 
 	for _, i := range absent {
 		if c.config.Implementation.Features.CheckQuorum && c.isLeader(i) {
-			c.CheckStepsDown(i, c.Term(i), "it could reach only the replicas %v", absent)
+			c.CheckStepsDown(i, c.Term(i), "it could reach only replicas %v", absent)
 		}
 	}
 }
@@ -253,7 +253,7 @@ func (c *Cluster) awaitRecovery(absent []int, mode recoveryMode) {
 	if mode == checkIdleFirst {
 		c.CountGuarantee(Idle)
 		if what := c.awaitIdleWork(); what != "" { // All facts are of the time before the next command.
-			idleFailure = new(c.Failure(rules.Progress, what+". The cluster went on only after the next command"))
+			idleFailure = new(c.Failure(rules.Progress, what+". The cluster made progress only after the next command"))
 			obstacles = c.Obstacles()
 		}
 	}
@@ -313,7 +313,7 @@ func (c *Cluster) awaitIdleWork() string {
 		isOver := func() bool { return !slices.ContainsFunc(c.AllConnected(), isBehind) || c.mayBeLost(*p) }
 		ended := c.Eventually(timeout, isOver)
 		if !ended {
-			return fmt.Sprintf("replica %d accepted a command at index %d in term %d and is still leader, "+
+			return sim.Sprintf("replica %d accepted a command at index %d in term %d and is still leader, "+
 				"but %v after the faults stopped, not all members had applied it: %s",
 				p.Replica, p.Index, p.Term, timeout, c.describeApplied())
 		}
@@ -330,7 +330,7 @@ func (c *Cluster) awaitIdleWork() string {
 		return ok
 	})
 	if !answered {
-		return fmt.Sprintf("no leader answered a read within %v after the faults stopped", timeout)
+		return sim.Sprintf("no leader answered a read within %v after the faults stopped", timeout)
 	}
 	return ""
 }

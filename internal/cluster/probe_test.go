@@ -88,8 +88,8 @@ func TestEachPromiseFindsItsFlaw(t *testing.T) {
 	}{
 		{sim.Spare, "only replica 0 campaigns", rules.ElectionLiveness, "replicas [1 2]"},
 		{Idle, "refuses reads", rules.Progress, "no leader answered a read"},
-		{Refusals, "accepts any transfer", rules.Feature, "agrees to transfer leadership"},
-		{Changes, "refuses changes", rules.Progress, "the members should change"},
+		{Refusals, "accepts any transfer", rules.Feature, "agreed to transfer leadership"},
+		{Changes, "refuses changes", rules.Progress, "the membership should change"},
 		{Transfers, "refuses transfers", rules.Progress, "has not become leader"},
 		{Quorums, "only replica 0 campaigns", rules.ElectionLiveness, "replicas [1 2]"},
 		{Minority, "never ends a transfer", rules.Progress, "accepts no command"},
@@ -191,6 +191,6 @@ func TestProbeCountsOnlyWhatItChecks(t *testing.T) {
 		c.Probe([]sim.Guarantee{Transfers, Quorums, Restarts})
 	})
 	require.Nil(t, r.Failure)
-	require.Equal(t, "probe [quorums restarts]: faults stop", r.Faults()[0].Text)
+	require.Equal(t, "faults stop for the recovery checks [quorums restarts]", r.Faults()[0].Text)
 	require.Equal(t, map[string]int{"restarts": 1, "idle": 1}, r.Guarantees)
 }

@@ -23,7 +23,7 @@ type delaySetting struct {
 // SlowService makes the service of a replica take d for every message from the apply channel. 0
 // undoes it.
 func (c *Cluster) SlowService(replica int, d time.Duration) {
-	text := fmt.Sprintf("the service of replica %d takes %v a message", replica, d)
+	text := fmt.Sprintf("the service of replica %d takes %v per message", replica, d)
 	c.InjectOrHeal(d == 0, "slow-service", []int{replica}, text, func() { c.delays[replica].set(c.Sim, d) })
 }
 

@@ -67,7 +67,7 @@ func (c *Cluster) probeHandover() {
 	}
 
 	c.WarnSlow([]string{
-		fmt.Sprintf("%d leaders in a row were shut down without a fault. The next one was elected %v after the last "+
+		fmt.Sprintf("%d leaders in a row were shut down cleanly. The next one was elected %v after the last "+
 			"heartbeat; want at most %v", tries, took, limit.Round(time.Millisecond)),
 		"the Raft declares LeaderTransfer, so a clean stop need not wait for an election timeout",
 	})

@@ -44,8 +44,8 @@ func (c *Cluster) recordUnexpectedElection(fact string) {
 	}
 	// Stay well below the hour of virtual time after which the simulator gives up on a scenario.
 	control := min(controlFactor*at, 20*time.Minute).Round(time.Second)
-	c.Require(c.runControlExperiment(control), "the leader changes also without faults")
-	stayed := fmt.Sprintf("afterwards, without faults, a leader stayed for %v", control)
+	c.Require(c.runControlExperiment(control), "the leader changes even without faults")
+	stayed := fmt.Sprintf("afterwards, without faults, a leader remained stable for %v", control)
 	c.FailWith(rules.Failure{Property: rules.Progress, At: at, What: []string{fact, c.firstElection, stayed}})
 }
 

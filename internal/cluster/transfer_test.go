@@ -40,7 +40,7 @@ func TestTransferThatFails(t *testing.T) {
 		says     string
 	}{
 		false: {rules.Progress, "replica 0, the leader, has refused for 10s to transfer leadership to replica 1"},
-		true:  {rules.Progress, "replica 1 is not leader, 10s after replica 0 was asked to transfer leadership to it"},
+		true:  {rules.Progress, "replica 1 is not leader 10s after replica 0 was asked to transfer leadership to it"},
 	} {
 		impl := fakeImplementation()
 		of := impl.Make

@@ -96,7 +96,7 @@ func isKnownRequest(m *trace.Message) bool {
 // describeBlock lists the messages that holdFrom holds.
 func (r *round) describeBlock(senders []int) (held []string) {
 	if len(r.absent) > 0 {
-		held = append(held, fmt.Sprintf("messages from and to %v", r.absent))
+		held = append(held, fmt.Sprintf("messages to and from %v", r.absent))
 	}
 	if len(senders) > 0 {
 		held = append(held, fmt.Sprintf("messages from %v", senders))

@@ -63,9 +63,10 @@ func TestKillLeavesDataUnsynced(t *testing.T) {
 	}
 	contents, losses := outcomes(killed)
 	assert.Equal(t, []string{"a=", "a=.", "a=x"}, contents)
-	const lost = "1 of 1 unsynced bytes of a (by save.go:2); " +
-		"the process ended before a sync, and the next process did not sync what it found. The file "
-	assert.Equal(t, []string{lost + "has 1 bytes, now with zeros at offset 0", lost + "is cut to 0 bytes"}, losses)
+	const lost = "1 of 1 unsynced bytes of a (by save.go:2); the process ended before an fsync, " +
+		"and the next process did not fsync what it found. The file "
+	assert.Equal(t, []string{lost + "has 1 bytes, now with zeros at offset 0",
+		lost + "was truncated to 0 bytes"}, losses)
 
 	contents, losses = outcomes(func(d *Disk) { killed(d); d.Lookup("a").SyncData() })
 	assert.Equal(t, []string{"a=x"}, contents)
@@ -81,7 +82,7 @@ func TestLinksShareTheContent(t *testing.T) {
 		require.NoError(t, d.Remove("a", nil))
 	})
 	assert.Equal(t, []string{"a=x", "a=x b=x", "b=x"}, contents)
-	assert.Contains(t, losses, "the link from b to a; only a sync of its directory keeps it")
+	assert.Contains(t, losses, "the link from b to a; only an fsync of its directory makes it durable")
 }
 
 func TestRenameOfDirectory(t *testing.T) {
@@ -104,7 +105,7 @@ func TestFailedSync(t *testing.T) {
 		d.SyncAll()
 	})
 	assert.Equal(t, []string{"a=."}, contents)
-	const want = "1 of 1 unsynced bytes of a; a sync (by sync.go:3) failed, and later ones do not write them again"
+	const want = "1 of 1 unsynced bytes of a; an fsync (by sync.go:3) failed, and later ones do not write them again"
 	assert.Equal(t, []string{want + ". The file has 1 bytes, now with zeros at offset 0"}, losses)
 }
 

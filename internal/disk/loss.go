@@ -39,11 +39,11 @@ func (op Op) String() string {
 	case Link:
 		return fmt.Sprintf("the link from %s to %s", op.To, op.Path)
 	case Resize:
-		return fmt.Sprintf("the change of %s from %d to %d bytes", op.Path, op.Before, op.Bytes)
+		return fmt.Sprintf("the resize of %s from %d to %d bytes", op.Path, op.Before, op.Bytes)
 	case Write:
 		return fmt.Sprintf("the write of %d bytes to %s", op.Bytes, op.Path)
 	case Sync:
-		return "the sync of " + op.Path
+		return "the fsync of " + op.Path
 	case Read:
 		return "the read of " + op.Path
 	case Close:
@@ -84,27 +84,27 @@ type Loss struct {
 // it".
 func (l Loss) String() string {
 	what := l.Op.String()
-	why := "only a sync of " + l.Op.Path + " keeps it"
+	why := "only an fsync of " + l.Op.Path + " makes it durable"
 	if l.Op.Kind == Write {
 		what = fmt.Sprintf("%d of %d unsynced bytes of %s", l.Lost, l.Unsynced, l.Op.Path)
-		why = "only a sync of the file keeps them"
+		why = "only an fsync of the file makes them durable"
 	}
 
 	switch l.Rule {
 	case NeedsDirectorySync:
-		why = "only a sync of its directory keeps it"
+		why = "only an fsync of its directory makes it durable"
 	case NeedsFileOrDirectorySync:
-		why = "only a sync of it or of its directory keeps it"
+		why = "only an fsync of it or of its directory makes it durable"
 	case RenamedBeforeSync:
-		why = "the file was renamed before a sync"
+		why = "the file was renamed before an fsync"
 	case SyncFailed:
-		why = fmt.Sprintf("a sync%s failed, and later ones do not write them again", by(l.FailedSync))
+		why = fmt.Sprintf("an fsync%s failed, and later ones do not write them again", by(l.FailedSync))
 	case CloseFailed:
-		why = fmt.Sprintf("a close%s failed, and later syncs do not write them again", by(l.FailedSync))
+		why = fmt.Sprintf("a close%s failed, and later fsyncs do not write them again", by(l.FailedSync))
 	}
 
 	if l.Killed && l.Rule != SyncFailed && l.Rule != CloseFailed {
-		why = "the process ended before a sync, and the next process did not sync what it found"
+		why = "the process ended before an fsync, and the next process did not fsync what it found"
 	}
 	if l.Op.Kind == Write {
 		why += ". " + l.describeRemains()
@@ -116,7 +116,7 @@ func (l Loss) String() string {
 func (l Loss) describeRemains() string {
 	switch {
 	case l.Offset >= l.Length:
-		return fmt.Sprintf("The file is cut to %d bytes", l.Length)
+		return fmt.Sprintf("The file was truncated to %d bytes", l.Length)
 	case l.IsZeroed:
 		return fmt.Sprintf("The file has %d bytes, now with zeros at offset %d", l.Length, l.Offset)
 	}

@@ -172,7 +172,7 @@ func (b *body) read(kind raftiface.MessageKind) reading {
 	case !isNumber:
 		reason = b.describeMissing(kind)
 	case b.isUnion && b.terms > 1:
-		reason = ", which has several fields for the term of the sender"
+		reason = ", which has several fields for the sender's term"
 	default:
 		reason = b.readArguments(&m)
 	}

@@ -152,7 +152,7 @@ func TestOneStructForAllKinds(t *testing.T) {
 		{"a number that marks a heartbeat", "Raft.Append", taggedAppend{appendArgs{3, 4, 2, 4, nil}, 1}, wantBeat, ""},
 		{"a term for each kind", "Raft.RequestVote", struct {
 			LeaderTerm, CandidateTerm, LastLogIndex, LastLogTerm, PrevLogIndex, PrevLogTerm int
-		}{0, 3, 7, 2, 0, 0}, nil, "several fields for the term"},
+		}{0, 3, 7, 2, 0, 0}, nil, "several fields for the sender's term"},
 	})
 }
 

@@ -37,7 +37,7 @@ func (c *Cluster) DescribeRefusals(since time.Duration) (sentences []string) {
 		if last < since {
 			continue
 		}
-		text := fmt.Sprintf("connects to %s, where nothing listens", r.address)
+		text := fmt.Sprintf("connects to %s, where nothing is listening", r.address)
 		if c.isMachineLocal(r.address) {
 			text += ". This is its own machine; a server is at " + hostField
 		}
@@ -57,7 +57,7 @@ func (c *Cluster) DescribeRefusals(since time.Duration) (sentences []string) {
 func (m *Machine) DescribeListeners() string {
 	defer m.lock()()
 	if m.instance == nil || len(m.instance.sockets.listeners) == 0 {
-		return "does not listen for connections"
+		return "is not listening for connections"
 	}
 	var addresses []string
 	for _, l := range m.instance.sockets.listeners {

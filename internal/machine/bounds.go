@@ -43,8 +43,8 @@ func (in *instance) checkRoom(bytes int64) bool {
 	}
 
 	if used+queued+bytes > diskSize {
-		sentence := fmt.Sprintf("the program has filled its disk, so calls failed with ENOSPC. "+
-			"A simulated disk has %d MiB", diskSize>>20)
+		sentence := fmt.Sprintf("the program filled its simulated disk of %d MiB, so syscalls failed with ENOSPC",
+			diskSize>>20)
 		in.cluster.limits[in.describeLimit(sentence)] = protocol.Harmful
 		return false
 	}
@@ -79,7 +79,7 @@ func (in *instance) writeBack() {
 		}
 	}
 
-	sentence := fmt.Sprintf("a server had more than %d MiB without a sync, so its kernel wrote them to the disk",
+	sentence := fmt.Sprintf("a server had more than %d MiB of unsynced data, so its kernel flushed it to disk",
 		maxUnsynced>>20)
 	in.cluster.limits[sentence] = protocol.Harmless
 }

@@ -16,7 +16,7 @@ func TestEndlessLoopsEnd(t *testing.T) {
 	for _, loop := range []string{"lock", "held", "print", "pair"} {
 		t.Run(loop, func(t *testing.T) {
 			if loop != "lock" {
-				testenv.Long(t, "needs seconds of processor time")
+				testenv.Long(t, "needs seconds of CPU time")
 			}
 			onBench(t, 1, func(b *bench) {
 				b.start(0, "endless", loop)
@@ -48,7 +48,7 @@ func TestKernelWritesManyUnsyncedBytes(t *testing.T) {
 		b.net.Sleep(time.Second)
 		b.kill(0)
 		require.Less(b, b.Machine(0).files.disk.Lookup("log").Unsynced(), int64(3*maxUnsynced))
-		require.Regexp(b, `^\[a server had more than 32 MiB without a sync[^\]]*disk\]$`, b.Limits())
+		require.Regexp(b, `^\[a server had more than 32 MiB of unsynced data[^\]]*disk\]$`, b.Limits())
 	})
 }
 
@@ -64,7 +64,7 @@ func TestMemoryIsBounded(t *testing.T) {
 func TestDiskHasASize(t *testing.T) {
 	onBench(t, 1, func(b *bench) {
 		require.Regexp(b, `^2[56]\d write log: no space left on device <nil> <nil>$`, b.run("fill"))
-		require.Regexp(b, "A simulated disk has 256 MiB", b.Limits())
+		require.Regexp(b, "simulated disk of 256 MiB", b.Limits())
 	})
 }
 

@@ -69,7 +69,7 @@ const maxStepOutput = 256 << 20
 func (c *Confined) Step(age time.Duration, wall time.Time, data []byte, timeout time.Duration) (s Step) {
 	defer func() {
 		if recover() != nil { // A corrupt size in a box causes an out-of-range panic.
-			s = Step{Exit: &Exit{Err: errors.New("it has damaged the memory that it shares with raftcheck")}}
+			s = Step{Exit: &Exit{Err: errors.New("it corrupted the memory that it shares with raftcheck")}}
 		}
 	}()
 	p := c.process
@@ -98,7 +98,7 @@ func (c *Confined) readStep(exit *Exit) Step {
 	for r := range p.outbox.All() {
 		size += headerSize + len(r.Data)
 		if size > maxStepOutput {
-			return Step{Exit: &Exit{Err: fmt.Errorf("it has written more than %d MiB at once", maxStepOutput>>20)}}
+			return Step{Exit: &Exit{Err: fmt.Errorf("it wrote more than %d MiB at once", maxStepOutput>>20)}}
 		}
 		switch {
 		case r.Kind == protocol.Data && r.Socket() == protocol.ControlSocket:
@@ -113,7 +113,7 @@ func (c *Confined) readStep(exit *Exit) Step {
 		}
 	}
 	if s.Exit == nil && !isIdle {
-		s.Exit = &Exit{Err: errors.New("it has ended a step while it was still running")}
+		s.Exit = &Exit{Err: errors.New("it ended a step while it was still running")}
 	}
 	s.Sent = c.sent
 	s.Printed = append(c.printed, p.output...)

@@ -154,7 +154,7 @@ func (d *decoder) write(data []byte) []*trace.Message {
 
 	hasUnreadSent := d.sent.data.Len()+d.wire.Sent.Buffered() > 0
 	if waitsFor == &d.received && d.hasReported && hasUnreadSent {
-		d.fail(errors.New("it has waited for Wire.Received, although Wire.Sent has unread bytes"))
+		d.fail(errors.New("it waited for Wire.Received, although Wire.Sent has unread bytes"))
 	}
 	if d.err != nil {
 		unread := fmt.Sprintf("the rest of a connection to port %d (%v)", d.wire.Port, d.err)

@@ -68,7 +68,7 @@ func TestFailureOfADecoderIsAnUnreadMessage(t *testing.T) {
 	for want, fail := range map[string]func(*programiface.Wire) error{
 		"unknown frame": func(*programiface.Wire) error { return errors.New("unknown frame") },
 		"panic: broken": func(*programiface.Wire) error { panic("broken") },
-		"it has waited for Wire.Received": func(w *programiface.Wire) error {
+		"it waited for Wire.Received": func(w *programiface.Wire) error {
 			_, err := w.Received.ReadByte()
 			return err
 		},

@@ -40,8 +40,8 @@ func (in *instance) applyToDisk(r protocol.Record) {
 	case protocol.CallsC:
 		f.mayMissChanges = true
 		in.hasCalledC = true
-		in.cluster.limits["the program calls C code, which sees the real clock and real random numbers. "+
-			"So a seed may not repeat"] = protocol.Harmless
+		in.cluster.limits["the program's C code sees the real clock and real random numbers, "+
+			"so runs may not be reproducible"] = protocol.Harmless
 	}
 	if f.missedChange != "" {
 		return
@@ -56,7 +56,7 @@ func (in *instance) applyToDisk(r protocol.Record) {
 	case f.mayMissChanges && errors.As(err, &unknown):
 		in.missChangeByC(strings.TrimPrefix(unknown.Path, f.dir+"/"))
 	default:
-		in.exit.Err = fmt.Errorf("the simulated disk of machine %d has missed a change: %w", in.number, err)
+		in.exit.Err = fmt.Errorf("the simulated disk of machine %d missed a change: %w", in.number, err)
 	}
 }
 

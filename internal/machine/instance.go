@@ -65,7 +65,7 @@ func newInstance(m *Machine, p *osProcess, node *labrpc.Node, events Events) *in
 // post gives a record to the process, and wakes it.
 func (in *instance) post(r protocol.Record) {
 	if !in.process.inbox.Append(r) {
-		in.exit.Err = fmt.Errorf("machine %d has received more data than a process can take in one step", in.number)
+		in.exit.Err = fmt.Errorf("machine %d received more data than a process can take in one step", in.number)
 	}
 	in.wake()
 }

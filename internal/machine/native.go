@@ -22,9 +22,9 @@ import (
 // program.
 
 // errForbidden says what to do on a system that forbids namespaces.
-var errForbidden = errors.New("this system does not let raftcheck make user namespaces. " +
-	"On Ubuntu and on GitHub's runners, run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0. " +
-	"With Docker, use: docker run --privileged")
+var errForbidden = errors.New("this system does not let raftcheck create user namespaces. On Ubuntu and on GitHub's " +
+	"runners, run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0. With Docker, use: " +
+	"docker run --privileged")
 
 // nativeEnv returns the environment of a native program, in which the first value of each variable counts.
 func nativeEnv(own []string, path string) (env []string) {
@@ -144,7 +144,7 @@ func (in *instance) exitOfSupervised(own Exit) *Exit {
 	case own.Status == supervisor.Forbidden:
 		in.exit.Err = fmt.Errorf("%w (%s)", errForbidden, output)
 	default:
-		in.exit.Err = fmt.Errorf("the supervisor of machine %d has ended with status %d: %s",
+		in.exit.Err = fmt.Errorf("the supervisor of machine %d exited with status %d: %s",
 			in.number, own.Status, output)
 	}
 	return &own

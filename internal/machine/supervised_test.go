@@ -91,7 +91,7 @@ func TestReportsOfNativePrograms(t *testing.T) {
 	}
 	run("a program can do without io_uring", func(b *bench) {
 		require.Contains(b, b.run("call", "425"), "Function not implemented")
-		require.Regexp(b, `^\[the program made the system call io_uring_setup, `, b.SuspectLimits(true))
+		require.Regexp(b, `^\[the program made the syscall io_uring_setup, `, b.SuspectLimits(true))
 		b.DismissOptionalLimits()
 		require.Empty(b, b.SuspectLimits(true))
 	})
@@ -110,7 +110,7 @@ func TestReportsOfNativePrograms(t *testing.T) {
 	})
 	run("an unknown call is named", func(b *bench) {
 		require.Contains(b, b.run("call", fmt.Sprint(syscall.SYS_MSGGET)), "Function not implemented")
-		require.Regexp(b, `^\[the program made the system call msgget, `, b.SuspectLimits(true))
+		require.Regexp(b, `^\[the program made the syscall msgget, `, b.SuspectLimits(true))
 	})
 	run("a CPU-time timer is reported", func(b *bench) {
 		require.Contains(b, b.run("cpu-timer"), "Operation not supported")

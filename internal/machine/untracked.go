@@ -59,6 +59,6 @@ func (in *instance) findUntrackedChanges() {
 // a correct program fail.
 func (in *instance) missChangeByC(name string) {
 	const advice = "Build the program and name it in Program.Command, or run the test with CGO_ENABLED=0"
-	in.files.missedChange = "C code has changed the file " + name + ", and raftcheck does not see its syncs. " + advice
-	in.cluster.limits["C code has changed files, so they have the times of the real clock. "+advice] = protocol.Harmful
+	in.files.missedChange = "C code changed the file " + name + ", and raftcheck cannot see its fsyncs. " + advice
+	in.cluster.limits["C code changed files, so they have real timestamps. "+advice] = protocol.Harmful
 }

@@ -77,7 +77,7 @@ func TestPowerLossWithC(t *testing.T) {
 		return b.printed(0, time.Second)
 	}
 	for what, want := range map[string]struct{ output, limits string }{
-		"malloc": {"", `^\[\]$`}, "socket": {"-1", `^\[the program calls C code[^\]]* may not repeat\]$`},
+		"malloc": {"", `^\[\]$`}, "socket": {"-1", `^\[the program's C code[^\]]* may not be reproducible\]$`},
 	} {
 		t.Run(what+" touches no file", func(t *testing.T) {
 			for seed := range uint64(8) {
@@ -98,7 +98,7 @@ func TestPowerLossWithC(t *testing.T) {
 				b.losePower(0)
 				require.Equal(b, `"by C"`, b.run("read"))
 				require.Regexp(b, `the file log, .*Program.Command.*CGO_ENABLED=0`, b.MissedPowerLoss())
-				require.Regexp(b, `^\[C code has changed files.*Program.Command`, b.SuspectLimits(true))
+				require.Regexp(b, `^\[C code changed files.*Program.Command`, b.SuspectLimits(true))
 			})
 		})
 	}

@@ -160,7 +160,7 @@ func send(to int, body []byte, replicas int) (action, *ProtocolError) {
 func apply(index int, encoded []byte) (action, *ProtocolError) {
 	command, err := decodeCommand(encoded)
 	if err != nil {
-		expected := fmt.Sprintf("a command from an event start (%v)", err)
+		expected := fmt.Sprintf("a command from a start event (%v)", err)
 		got := fmt.Appendf(nil, "%q", base64.StdEncoding.EncodeToString(encoded))
 		return nil, &ProtocolError{At: ".apply.command", Expected: expected, Got: excerpt(got)}
 	}
@@ -171,7 +171,7 @@ func answerRead(id int, ok bool, index []byte) (action, *ProtocolError) {
 	result := readResult{ok: ok}
 	if ok {
 		if index == nil {
-			return nil, &ProtocolError{At: ".read", Expected: "a field index, because ok is true", Got: "no index"}
+			return nil, &ProtocolError{At: ".read", Expected: "an index field, because ok is true", Got: "no index"}
 		}
 		if err := parseInteger(index, 0, &result.index); err != nil {
 			return nil, &ProtocolError{At: ".read.index", Expected: "an integer of at least 0", Got: excerpt(index)}

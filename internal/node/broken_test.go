@@ -56,22 +56,22 @@ var faults = map[string]fault{
 		"event 1 (init): the node wrote nothing for 2s of wall time"},
 	"half a line": {node.Start,
 		func(string) string { os.Stdout.WriteString(`{"term":`); sleep(); return "" }, rules.NoPanic,
-		`the node wrote only a part of a line in 2s of wall time: {"term":`},
+		`the node wrote only part of a line in 2s of wall time: {"term":`},
 	"half a line and an exit": {node.Start,
 		func(string) string { os.Stdout.WriteString(`{"term":`); os.Exit(0); return "" }, rules.NoPanic,
-		"expected a line, but its output ended after half a line: {\"term\":\n" +
-			"the process ended by itself: exit status 0"},
+		"expected a line, but its output ended after half a line: " +
+			"{\"term\":\nthe process exited on its own: exit status 0"},
 	"endless lines": {node.Start, func(a string) string { return forever(a + "\n") }, rules.NoPanic,
 		`expected one line for each event, got more: {"term":1,`},
 	"endless line": {node.Start, func(string) string { return forever("[") }, rules.NoPanic,
-		"expected a line of 16777216 bytes at most, got a longer one: [[[["},
+		"expected a line of at most 16777216 bytes, got a longer one: [[[["},
 	"a line of 20 MB": {node.Start, func(string) string { return strings.Repeat("x", 20e6) }, rules.NoPanic,
-		"expected a line of 16777216 bytes at most, got a longer one: xxx"},
+		"expected a line of at most 16777216 bytes, got a longer one: xxx"},
 	"an answer too many": {node.Start, func(a string) string { return a + "\n" + plainAnswer }, rules.NoPanic,
 		`expected one line for each event, got more: {"term":1,"leader":true}`},
 	"an empty line": {node.Start, instead(""), rules.NoPanic,
-		"expected an object in JSON, got an empty line"},
-	"not JSON": {node.Start, instead("ready!"), rules.NoPanic, `expected an object in JSON, got ready!`},
+		"expected a JSON object, got an empty line"},
+	"not JSON": {node.Start, instead("ready!"), rules.NoPanic, `expected a JSON object, got ready!`},
 	"broken JSON": {node.Start, instead(`{"term":1,,}`), rules.NoPanic, `byte 11 of 12: ` +
 		`expected JSON, got {"term":1,,} (invalid character ',' looking for beginning of object key string)`},
 	"a list": {node.Start, instead("[]"), rules.NoPanic, "expected an object, got []"},
@@ -98,15 +98,15 @@ var faults = map[string]fault{
 		`actions[1].apply.command: ` +
 			`expected bytes in base64, with padding (illegal base64 data at input byte 0), got "!"`},
 	"no command": {node.Start, doing(`{"apply":{"index":1,"command":"AAAA"}}`), rules.NoPanic,
-		`actions[0].apply.command: expected a command from an event start (`},
+		`actions[0].apply.command: expected a command from a start event (`},
 	"send to no replica": {node.Start, doing(`{"send":{"to":1,"body":{}}}`), rules.NoPanic,
 		"actions[0].send.to: expected a replica's number, from 0 to 0, got 1"},
 	"negative timer": {node.Start, doing(`{"timer":{"id":"t","after":-5}}`), rules.NoPanic,
 		"actions[0].timer.after: expected an integer of at least 1, got -5"},
 	"nameless timer": {node.Start, doing(`{"timer":{"id":"","after":5}}`), rules.NoPanic,
-		`actions[0].timer.id: expected a string that is not empty, got ""`},
+		`actions[0].timer.id: expected a non-empty string, got ""`},
 	spinning: {node.TimedOut, doing(`{"timer":{"id":"beat","after":100}}`), rules.NoPanic,
-		`(timer "beat"): it expired 10000 times in 1ms of the cluster's time; all times are in nanoseconds`},
+		`(timer "beat"): it expired 10000 times in 1ms of virtual time; all times are in nanoseconds`},
 	"bad configuration": {node.Start, doing(`{"configuration":{"index":1,"members":{"voters":[]}}}`),
 		rules.NoPanic,
 		`actions[0].configuration.members: expected a configuration, got voters []: a cluster has at least one voter`},
@@ -116,14 +116,14 @@ var faults = map[string]fault{
 
 	"exit code": {node.Start,
 		func(string) string { fmt.Fprintln(os.Stderr, "first\nlast words"); os.Exit(3); return "" }, rules.NoPanic,
-		"the process ended by itself: exit status 3; its last lines on standard error:\n  first\n  last words"},
+		"the process exited on its own: exit status 3; its last lines on standard error:\n  first\n  last words"},
 	"an exception": {node.Start, func(string) string {
 		fmt.Fprintln(os.Stderr, "Traceback:\n  File \"node.py\", line 3\nKeyError: 7")
 		os.Exit(1)
 		return ""
 	}, rules.NoPanic, "exit status 1"},
 	"signal": {node.Start, func(string) string { syscall.Kill(os.Getpid(), syscall.SIGTERM); sleep(); return "" },
-		rules.NoPanic, "the process ended by itself: signal: terminated"},
+		rules.NoPanic, "the process exited on its own: signal: terminated"},
 	"closed output": {node.Start, func(string) string { os.Stdout.Close(); sleep(); return "" }, rules.NoPanic,
 		"expected a line, but its output ended"},
 	"stderr flood and an exit": {node.Start, func(string) string {
@@ -136,7 +136,7 @@ var faults = map[string]fault{
 	}, rules.NoPanic, "an unimportant line\n  the last line"},
 
 	"another version": {node.Hello, instead(`{"protocol":2,"name":"n","version":"v"}`), "",
-		"protocol: expected 1, the version of the protocol, got 2"},
+		"protocol: expected 1, the protocol version, got 2"},
 	"unknown feature": {node.Hello, instead(`{"protocol":1,"name":"n","version":"v","features":["Snapshot"]}`), "",
 		`features[0]: expected one of the features Snapshots, PreVote, CheckQuorum, ReadIndex, FollowerReads, ` +
 			`LeaderTransfer, Membership, JointConsensus, Learners, got "Snapshot"`},

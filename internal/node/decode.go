@@ -57,7 +57,7 @@ func decode(line []byte, target any) error {
 		at := fmt.Sprintf("byte %d of %d", syntax.Offset, len(line))
 		return &ProtocolError{At: at, Expected: "JSON", Got: fmt.Sprintf("%s (%v)", excerpt(line), syntax)}
 	case err != nil:
-		return &ProtocolError{Expected: "an object in JSON", Got: excerpt(line)}
+		return &ProtocolError{Expected: "a JSON object", Got: excerpt(line)}
 	}
 	return locate(line, reflect.TypeOf(target).Elem(), "")
 }

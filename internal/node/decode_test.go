@@ -19,7 +19,7 @@ func TestMistakeNamesItsPlace(t *testing.T) {
 		{with(`{"send":{"body":1}}`), `actions[1].send: expected a field to, got {"body":1}`},
 		{with(`{"stop":{"id":"a","at":1}}`), "actions[1].stop: expected only the fields id, got the field at"},
 		{with(`{"save":{"state":1,"snapshot":[1]}}`), "actions[1].save.snapshot: expected a string, got [1]"},
-		{with(`{"read":{"id":1,"ok":true}}`), "actions[1].read: expected a field index, because ok is true"},
+		{with(`{"read":{"id":1,"ok":true}}`), "actions[1].read: expected an index field, because ok is true"},
 		{with(`{"configuration":{"index":1,"members":{"voters":[0,-1]}}}`),
 			"actions[1].configuration.members.voters[1]: expected an integer of at least 0, got -1"},
 	} {

@@ -90,7 +90,7 @@ func DecodeHello(line []byte) (impl raftiface.Implementation, resets bool, err e
 		return impl, false, err
 	}
 	if *j.Protocol != Version {
-		expected := fmt.Sprintf("%d, the version of the protocol", Version)
+		expected := fmt.Sprintf("%d, the protocol version", Version)
 		return impl, false, &ProtocolError{At: "protocol", Expected: expected, Got: fmt.Sprint(*j.Protocol)}
 	}
 

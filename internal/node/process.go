@@ -136,7 +136,7 @@ func (p *child) exitReport() string {
 	<-p.ended
 	how := "was killed"
 	if p.exited {
-		how = fmt.Sprintf("ended by itself: %v", p.cmd.ProcessState)
+		how = fmt.Sprintf("exited on its own: %v", p.cmd.ProcessState)
 	}
 	if last := p.cmd.Err.LastLines(); last != "" {
 		return fmt.Sprintf("the process %s; its last lines on standard error:\n  %s",
@@ -225,7 +225,7 @@ func (p *child) readLine(silence *silence) (line []byte, err error) {
 		line = append(line, piece...)
 		switch {
 		case len(line) > maxLine:
-			return nil, fmt.Errorf("expected a line of %d bytes at most, got a longer one: %s", maxLine, excerpt(line))
+			return nil, fmt.Errorf("expected a line of at most %d bytes, got a longer one: %s", maxLine, excerpt(line))
 		case err == nil:
 			return bytes.TrimRight(line, "\r\n"), nil
 		case errors.Is(err, bufio.ErrBufferFull):
@@ -245,7 +245,7 @@ func (p *child) readLine(silence *silence) (line []byte, err error) {
 // timeoutError describes a node that has written only a partial line, which may be empty, before the timeout.
 func (p *child) timeoutError(partial []byte) error {
 	if len(partial) > 0 {
-		return fmt.Errorf("the node wrote only a part of a line in %v of wall time: %s",
+		return fmt.Errorf("the node wrote only part of a line in %v of wall time: %s",
 			p.command.Timeout, excerpt(partial))
 	}
 	return fmt.Errorf("the node wrote nothing for %v of wall time; "+

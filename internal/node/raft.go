@@ -171,8 +171,8 @@ func (r *Raft) fireTimers() {
 		}
 		now := time.Now()
 		if tooMany := r.firings.add(id, now); tooMany {
-			r.fail(fmt.Errorf("(timer %q): it expired %d times in %v of the cluster's time; "+
-				"all times are in nanoseconds", id, maxFirings, now.Sub(r.firings.began)))
+			r.fail(fmt.Errorf("(timer %q): it expired %d times in %v of virtual time; all times are in nanoseconds",
+				id, maxFirings, now.Sub(r.firings.began)))
 			return
 		}
 		r.send(Event{Event: TimedOut, Timer: id})

@@ -50,7 +50,7 @@ type name string
 
 func (n *name) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
-		return expectation("a string that is not empty")
+		return expectation("a non-empty string")
 	}
 	*n = name(text)
 	return nil

@@ -69,7 +69,7 @@ func (q *inquiry) overwritten(ro *route) string {
 			e.leader, ro.ID, e.index)
 	}
 	return because("server %d answered #%d, but its entry never committed: index %d went to an entry of term %d",
-		"Before it reports success, a server must check that this very request was applied at the index",
+		"Before it reports success, a server must check that this same request was applied at the index",
 		e.leader, ro.ID, e.index, other.term)
 }
 
@@ -95,7 +95,7 @@ func (q *inquiry) uncommittedWrite() string {
 		return ""
 	}
 	return because("server %d acknowledged #%d, but never sent a log entry for it to another server",
-		"A server may report success only after this very request was committed and applied", w.answer.server, w.ID)
+		"A server may report success only after this same request was committed and applied", w.answer.server, w.ID)
 }
 
 // areCommandsReadable reports whether entries show their keys. Otherwise a missing entry proves nothing.
@@ -127,7 +127,8 @@ func (q *inquiry) unloggedRead() string {
 		return ""
 	}
 	return because("server %d answered #%d from its own state, without a log entry, after server %d had committed #%d",
-		"A server can be behind even if it believes that it leads, so a read must go through the log or ReadIndex (§8)",
+		"A server can be behind even if it believes that it is the leader, "+
+			"so a read must go through the log or ReadIndex (§8)",
 		a.server, q.read.ID, written.leader, q.write.ID)
 }
 
@@ -147,7 +148,7 @@ func (q *inquiry) sharedIdentity() string {
 		isRival := op.ID != w.ID && op.Call < w.Return && op.Input.Kind != checker.Get
 		if isRival && slices.ContainsFunc(q.attemptsOf(op, q.history), isSame) {
 			return because("#%d of client %d and #%d of client %d were both sent with %s",
-				"Each write needs an identity of its own, or servers drop it as a retry",
+				"Each write needs a unique ID, or servers drop it as a retry",
 				op.ID, op.Client, w.ID, w.Client, formatFields(identity))
 		}
 	}
@@ -256,7 +257,7 @@ func (q *inquiry) duplicated(w *route) string {
 			w.ID, w.origins[first].version(), w.origins[last].version())
 	case !slices.Equal(before, after):
 		return because("the client sent #%d with %s, but retried it with %s, and both were committed",
-			"A retry must keep the identity of the request, or servers cannot recognize it",
+			"A retry must keep the ID of the original request, or servers cannot recognize it",
 			w.ID, formatFields(before), formatFields(after))
 	case first.group != last.group:
 		return because("#%d was committed by group %d at index %d, and its retry by group %d at index %d",
@@ -378,7 +379,7 @@ func (q *inquiry) describeReloads(reloads []reload, written *entry) string {
 		if l.contains(q.write) {
 			q.addReload(l)
 			return because(". Server %d %v that has this value, but then answered without it",
-				"A service must load its whole state from the snapshot, at its start and whenever Raft delivers one",
+				"A service must load its whole state from the snapshot, at startup and whenever Raft delivers one",
 				l.server, l)
 		}
 	}
@@ -390,7 +391,7 @@ func (q *inquiry) describeReloads(reloads []reload, written *entry) string {
 		return ", but no read ever returned its value"
 	case l.snapshot == "" || len(q.read.entries) == 0 && l.index == 0:
 		return because(". Then server %d %v",
-			"A server must apply the committed log again before it answers", l.server, l)
+			"A server must reapply the committed log before it answers", l.server, l)
 	case 0 < l.index && l.index < written.index:
 		return because(". Then server %d %v, which is older. The trace does not show whether it was installed",
 			"A server must ignore such a snapshot, and its service must keep each committed write", l.server, l)

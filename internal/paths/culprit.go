@@ -39,7 +39,8 @@ func (q *inquiry) findCulprit() string {
 		again.ID = len(q.history) + 1
 		if checker.Check(append(slices.Clone(known), again), checkTime).Verdict == checker.Ok {
 			q.write = ro
-			return fmt.Sprintf("the results fit if #%d %v took effect twice: %s", op.ID, op.Input, q.duplicated(ro))
+			return fmt.Sprintf("the results are consistent if #%d %v took effect twice: %s",
+				op.ID, op.Input, q.duplicated(ro))
 		}
 	}
 	return ""

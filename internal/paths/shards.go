@@ -81,14 +81,14 @@ func (q *inquiry) missingShard(written *entry, reader int) string {
 	for _, x := range slices.Backward(q.exports) {
 		if q.groupOf[x.server] == reader && x.at < written.sent && q.holdsOlderState(x.content) &&
 			q.read.Output.Value != "" {
-			q.path.add(x.at, x.server, "%s sends the shard away", q.name(x.server))
-			return because(finding+" after it had sent the shard away",
+			q.path.add(x.at, x.server, "%s hands off the shard", q.name(x.server))
+			return because(finding+" after it had handed off the shard",
 				"When it applies an operation, a group must check that it owns the shard and has its current data",
 				q.write.ID, written.group, reader, q.read.ID)
 		}
 	}
 	return because(finding+", and no earlier entry of its log shows that value",
-		"A group may serve a shard only while it owns it, and only after all data of the previous owner has arrived",
+		"A group may serve a shard only while it owns it, and only after all data from the previous owner has arrived",
 		q.write.ID, written.group, reader, q.read.ID)
 }
 
@@ -109,7 +109,7 @@ func (q *inquiry) lateWrite(written *entry) string {
 			return ""
 		}
 		if q.holdsOlderState(x.content) {
-			q.path.add(x.at, x.server, "%s sends the shard away, without the value of #%d",
+			q.path.add(x.at, x.server, "%s hands off the shard, without the value of #%d",
 				q.name(x.server), q.write.ID)
 			return because("group %d acknowledged #%d at index %d, but handed the shard over without it",
 				"A group must check that it still serves the shard when it applies a write, not only before Start",

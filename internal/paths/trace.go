@@ -77,7 +77,7 @@ func (p *Path) addRestarts(c conflict, events []trace.Event) {
 	for _, op := range operations {
 		for _, e := range slices.Backward(events) {
 			if e.Kind == trace.Booted && e.From == op.Replica && e.At > operations[0].Call {
-				p.add(e.At, e.From, "replica %d has restarted", e.From)
+				p.add(e.At, e.From, "replica %d restarts", e.From)
 				break
 			}
 		}

@@ -57,5 +57,5 @@ func describeDifference(first, second []machine.Call) string {
 	if a, b := describe(first), describe(second); a != b {
 		return fmt.Sprintf("The first call that differs is %s in one run, and %s in the other", a, b)
 	}
-	return fmt.Sprintf("The first call that differs is %v. It has other data, another place or another time", first[0])
+	return fmt.Sprintf("The first call that differs is %v. Its data, location or time is different", first[0])
 }

@@ -19,7 +19,7 @@ func (p *proxy) performAllLocked(frames []frame) error {
 	if len(p.pending) > 0 {
 		p.pending = append(p.pending, frames...)
 		if len(p.pending) > maxRequests {
-			return fmt.Errorf("it has sent more than %d frames at once", maxRequests)
+			return fmt.Errorf("it sent more than %d frames at once", maxRequests)
 		}
 		return nil
 	}

@@ -38,7 +38,7 @@ func Describe(path string) ([]byte, error) {
 	case len(got) > 0:
 		return got[0].Data[:min(len(got[0].Data), maxDescriptionBytes)], nil
 	case step.Exit == nil:
-		return nil, errors.New("it waits before main starts")
+		return nil, errors.New("it blocks before main starts")
 	}
 	_, what, dump := describeExit(*step.Exit, step.Printed)
 	return nil, fmt.Errorf("it %s\n%s", what, clip(dump))

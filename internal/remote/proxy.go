@@ -73,7 +73,7 @@ func exchange(p *machine.Confined, age time.Duration, frames []byte) (step machi
 	for data := step.Sent; len(data) > 0; {
 		f, rest, err := cutFrame(data, &elementsLeft)
 		if err == nil && len(got) == maxRequests {
-			err = fmt.Errorf("it has sent more than %d frames at once", maxRequests)
+			err = fmt.Errorf("it sent more than %d frames at once", maxRequests)
 		}
 		if err != nil {
 			step.Exit = cmp.Or(step.Exit, &machine.Exit{Err: err})
@@ -236,7 +236,7 @@ func describeExit(exit machine.Exit, output []byte) (property rules.Property, wh
 	case exit.Killed:
 		return rules.NoPanic, "was killed by a signal, perhaps because the machine ran out of memory", ""
 	case exit.Hung:
-		return rules.ContractStuck, fmt.Sprintf("has not become idle within %v of real time", stepTimeout), exit.Crash
+		return rules.ContractStuck, fmt.Sprintf("did not become idle within %v of real time", stepTimeout), exit.Crash
 	case reason != "":
 		return rules.NoPanic, "crashed: " + clip(reason), exit.Crash
 	}

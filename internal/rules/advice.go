@@ -6,8 +6,8 @@ const (
 		"follower must keep the entries that follow it, and it must ignore an older snapshot (Figure 13, step 6)"
 	keepAfterRequest = "that request ends before the lost entry. Requests can arrive late, so a follower may delete " +
 		"entries only if they conflict with new ones (Figure 2, AppendEntries, step 3)"
-	keepAcrossCrash = "a replica must persist every change of its log before it replies, and restore the log with " +
-		"the index and term of its snapshot when it starts (Figure 2, State)"
+	keepAcrossCrash = "a replica must persist every change to its log before it replies, " +
+		"and restore the log with the index and term of its snapshot when it starts (Figure 2, State)"
 	keepVote = "a replica may forget its vote only when its term increases, and not when it becomes a follower in " +
 		"the same term (§5.2)"
 	compareLogs = "a voter must compare the terms of the last entries first, and the last indexes only if these " +
@@ -17,7 +17,7 @@ const (
 	countVotes = "a candidate must count each voter once, only for the term of its request, and needs more than " +
 		"half of all voters. Only then may it send AppendEntries (§5.2)"
 	leadersOnly = "only the winner of an election may send AppendEntries, including heartbeats. The code that sends " +
-		"them must check that the replica is leader, and set the field Term to its current term (§5.2)"
+		"them must check that the replica is leader, and set the Term field to its current term (§5.2)"
 	countAcks = "a leader may count only replies to requests of its current term, each up to PrevLogIndex + the " +
 		"number of entries in that request (Figure 2, Leaders)"
 )

@@ -171,7 +171,7 @@ func (c *Checker) blameWrongEntries(v *Violation) (b blame) {
 // blameDuplication names the assignment that appended entries which the log had already.
 func (m *instanceVars) blameDuplication() blame {
 	if a := m.duplication; a != nil {
-		return blameFor(a, "appended entries that the log had already, because they came a second time. "+
+		return blameFor(a, "appended entries that the log already had, because they arrived a second time. "+
 			"A follower must append only new entries (Figure 2, AppendEntries, step 4)")
 	}
 	return blame{}
@@ -180,7 +180,7 @@ func (m *instanceVars) blameDuplication() blame {
 // blameOverwrite names the assignment that replaced an entry of the log since a time.
 func (m *instanceVars) blameOverwrite(since time.Duration) blame {
 	if a := m.overwrite; a != nil && a.at >= since && !a.mayCompact() {
-		return blameFor(a, "changed an entry of the log. A leader may only append")
+		return blameFor(a, "changed a log entry. A leader may only append")
 	}
 	return blame{}
 }
@@ -196,8 +196,8 @@ func (m *instanceVars) blameFirstCommit(index int) blame {
 	if beforeCrash == nil || max(beforeCrash.latest.value, m.restored) >= index {
 		return blame{}
 	}
-	return blameFor(a, "set the commit index to %d at the start of the replica. "+
-		"It must begin at 0 or at the snapshot, because the log may have entries that are not committed", a.value)
+	return blameFor(a, "set the commit index to %d at startup. It must begin at 0 or at the snapshot, "+
+		"because the log may have entries that are not committed", a.value)
 }
 
 // variableNouns name the variables in facts.
@@ -347,8 +347,8 @@ func (c *Checker) blameLeader(replica, term int, at time.Duration) blame {
 		return b
 	}
 	if campaign := cluster.replicas[replica].lastElection.term; lacksVotes && 0 < campaign && campaign < term {
-		return pointTo(becameLeader, "made it leader in term %d, but its last election was that of term %d. Under the "+
-			"lock with which it becomes leader, a replica must check that it is still a candidate in the term "+
+		return pointTo(becameLeader, "made it leader in term %d, but its last election was in term %d. In the "+
+			"critical section that makes it leader, a replica must check that it is still a candidate in the term "+
 			"whose votes it has counted (§5.2)", term, campaign).asSoleCause()
 	}
 	if lacksVotes {
@@ -373,7 +373,7 @@ func (c *Checker) blameIncrementAfterVictory(replica, term int, at time.Duration
 	if a == nil || a.value != term || !increments.MatchString(a.statement) {
 		return blame{}
 	}
-	return pointTo(a, "raised the term to %d, but the election that the replica won was that of term %d. "+
+	return pointTo(a, "raised the term to %d, but the election that the replica won was in term %d. "+
 		"A winner keeps its term, and once it starts a new election, the old victory no longer counts (§5.2)",
 		term, won).asSoleCause()
 }
@@ -401,8 +401,8 @@ func (m *instanceVars) blameTruncation(since time.Duration) blame {
 	for ; m != nil; m = m.earlier {
 		if a := m.truncation; a != nil && a.at >= since {
 			return blameFor(a, "removed entries that the replica had acknowledged to this leader. The request was "+
-				"an old or a short one. A follower may remove only entries that conflict with new ones "+
-				"(Figure 2, AppendEntries, step 3)").asSoleCause()
+				"old or short. A follower may remove only entries that conflict with new ones (Figure 2, "+
+				"AppendEntries, step 3)").asSoleCause()
 		}
 	}
 	return blame{}
@@ -424,9 +424,9 @@ func (m *instanceVars) blameSnapshot(reply *trace.Event) blame {
 	if final := m.of(Log).lastChange(a.at, nil); final == nil || final.value > placeholders {
 		return pointTo(a, "shortened the log when a snapshot arrived") // perhaps only by what the snapshot covers
 	}
-	return blameFor(a, "cut the log to length %d when a snapshot arrived that ends before the acknowledged entry. "+
-		"Snapshots can arrive late, so a follower must ignore an old one, or keep the entries after it "+
-		"(Figure 13, step 6)", a.value)
+	return blameFor(a, "truncated the log to length %d when a snapshot arrived that ends before the acknowledged "+
+		"entry. Snapshots can arrive late, so a follower must ignore an old one, "+
+		"or keep the entries after it (Figure 13, step 6)", a.value)
 }
 
 // pointToShortening names the last assignment in an interval that left the log shorter, other than for the service's
@@ -473,7 +473,7 @@ func (c *Checker) blameNotAppended(s sentMessage) blame {
 		return blame{}
 	}
 
-	fact := "it has not assigned to its log either. A follower may report success only if its log has all entries of " +
+	fact := "it has not modified its log either. A follower may report success only if its log has all entries of " +
 		"the request (Figure 2, AppendEntries, steps 3 and 4)"
 	if handler := m.pointToHandler(s); handler.fact != "" {
 		fact += "\n" + handler.fact
@@ -505,7 +505,7 @@ func (c *Checker) blameCommit(s sentMessage) blame {
 		match := m.histories[varKey{Variable: MatchIndex, follower: follower}].lastChange(commit.at, nil)
 		isRecent := match != nil && match.at >= model.replicas[s.from].lastElection.at // a new slice is not reported
 		if follower != s.from && isRecent && match.value >= commit.value && acknowledged < commit.value {
-			return blameFor(match, "set matchIndex of replica %d to %d. In term %d, that replica has acknowledged "+
+			return blameFor(match, "set matchIndex for replica %d to %d. In term %d, that replica has acknowledged "+
 				"entries only up to index %d", follower, match.value, s.Term, acknowledged)
 		}
 	}
@@ -552,10 +552,10 @@ func (m *instanceVars) blameGap(skipped int) blame {
 	case a == nil || m.isShifted || a.hasBefore && a.before >= skipped:
 		return blame{}
 	case a.at == m.bootedAt && m.restored > 0: // The statement is correct if the wrong snapshot was saved.
-		return pointTo(a, "set the last applied index to %d at the start of the replica, but its saved snapshot "+
-			"has the state at index %d", a.value, m.restored)
+		return pointTo(a, "set the last applied index to %d at startup, "+
+			"but its saved snapshot has the state at index %d", a.value, m.restored)
 	case a.at == m.bootedAt:
-		return blameFor(a, "set the last applied index to %d at the start of the replica", a.value)
+		return blameFor(a, "set the last applied index to %d at startup", a.value)
 	}
 	return pointTo(a, "set the last applied index to %d, but the service has not received index %d", a.value, skipped)
 }

@@ -17,15 +17,15 @@ func (m *instanceVars) blameNotApplied(now time.Duration, applied, committed int
 	case m.isShifted:
 		return blame{}
 	case last != nil && last.value > applied+1 && last.at == m.bootedAt:
-		return blameFor(last, "set the last applied index to %d at the start of the replica. "+
-			"It must begin at 0 or at the snapshot, because the service has lost its state", last.value)
+		return blameFor(last, "set the last applied index to %d at startup. It must begin at 0 or at the snapshot, "+
+			"because the service has lost its state", last.value)
 	case last != nil && last.value > applied:
 		return pointTo(last, "set the last applied index to %d, but the service has not received that entry",
 			last.value)
 	case commit == nil:
 		return blame{}
 	case commit.value > applied && commit.at == m.bootedAt:
-		return blameFor(commit, "set the commit index to %d at the start of the replica, "+
+		return blameFor(commit, "set the commit index to %d at startup, "+
 			"and nothing applies these entries until it increases", commit.value)
 	case commit.value > applied:
 		return firstOf(m.blameDrop(commit, fmt.Sprintf("the commit index became %d", commit.value)),
@@ -59,7 +59,7 @@ func (m *instanceVars) blameIgnoredCommit(all []*instanceVars, applied int) blam
 		return blame{}
 	}
 
-	fact := "its own commit index has not been assigned since its start"
+	fact := "its own commit index has not been assigned since startup"
 	if own != nil {
 		fact = fmt.Sprintf("its own commit index is still %d", own.latest.value)
 	}
@@ -87,7 +87,7 @@ func (m *instanceVars) blameNotCommitted(now time.Duration, leader int, acks []i
 		case follower == leader || match == nil || isOutdated || acknowledged < index:
 			continue
 		case match.value < index:
-			return pointTo(match, "was the last change of matchIndex of replica %d, to %d. "+
+			return pointTo(match, "was the last change of matchIndex for replica %d, to %d. "+
 				"But that replica has acknowledged index %d to it", follower, match.value, acknowledged)
 		}
 		isRecorded = true
@@ -126,7 +126,7 @@ func (m *instanceVars) blameNextIndex(follower int) blame {
 	if next, ok := m.current(varKey{NextIndex, follower}); ok && next.set == nil {
 		return blame{fact: fmt.Sprint("the leader has ", next)}
 	}
-	return pointTo(&h.latest, "was the leader's last assignment to nextIndex of replica %d, with the value %d",
+	return pointTo(&h.latest, "was the leader's last assignment to nextIndex for replica %d, with the value %d",
 		follower, h.latest.value)
 }
 
@@ -140,5 +140,5 @@ func (m *instanceVars) blameTimer(since time.Duration) blame {
 		return blame{}
 	}
 	return blameFor(a, "restarted its election timer for a candidate that it rejected. "+
-		"Only a granted vote and a message of the current leader may do that (Figure 2, Followers)")
+		"Only a granted vote and a message from the current leader may do that (Figure 2, Followers)")
 }

@@ -143,11 +143,11 @@ func (c *Checker) blameBounds(replica int, f Failure) (b blame, isAmbiguous bool
 	fitting = slices.DeleteFunc(fitting, func(i indexValue) bool { return !e.fits(i, snapshot, log.Len()) })
 	if len(fitting) > 0 {
 		i := fitting[0]
-		b.fact = fmt.Sprintf("%s, and the failed index fits %v", extent, i)
+		b.fact = fmt.Sprintf("%s, and the out-of-range index matches %v", extent, i)
 		isPastEnd := e.position >= 0 && i.variable != 0
 		mayBeLast := isPastEnd && i.position(snapshot) == log.Len() // in a log without a placeholder
 		if stale := m.describeStale(i); stale != "" {
-			b.fact = fmt.Sprintf("%s, and the failed index fits %s\n%s", extent, i.name, stale)
+			b.fact = fmt.Sprintf("%s, and the out-of-range index matches %s\n%s", extent, i.name, stale)
 		} else if !mayBeLast && !m.isShifted {
 			b.fact += "\n" + e.ruleFor(i, snapshot)
 		}
@@ -188,9 +188,9 @@ func (e boundsError) ruleFor(i indexValue, snapshot int) string {
 	switch {
 	case i.variable == NextIndex && isBefore && snapshot > 0:
 		return "if the entry before nextIndex is no longer in the log, the leader must send InstallSnapshot. " +
-			"It must check that under the same lock as it builds the request (§7)"
+			"It must check that in the same critical section that builds the request (§7)"
 	case i.variable == NextIndex:
-		return "nextIndex must stay between 1 and the last log index + 1, also after a late or repeated reply"
+		return "nextIndex must stay between 1 and the last log index + 1, even after a late or duplicated reply"
 	case i.name == prevLogIndex && !isBefore:
 		return "a follower must reject a request if its log has no entry at PrevLogIndex, before it reads that " +
 			"entry (Figure 2, AppendEntries, step 2)"

@@ -105,11 +105,11 @@ func TestInnocentIndexes(t *testing.T) {
 
 	panicked := Failure{At: time.Minute, Quote: "out of range [-20]"}
 	e := c.ExplainPanic(0, panicked)
-	require.Regexp(t, `fits commitIndex = 0.*\nafter a replica`, e.Causes[0])
+	require.Regexp(t, `matches commitIndex = 0.*\nafter a replica`, e.Causes[0])
 	require.NotEmpty(t, e.Context, "matchIndex fits too")
 
 	m.isShifted = true
-	require.Regexp(t, `fits commitIndex = 0.*$`, c.ExplainPanic(0, panicked).Causes[0])
+	require.Regexp(t, `matches commitIndex = 0.*$`, c.ExplainPanic(0, panicked).Causes[0])
 	m.hasIndexes = false
 	require.Empty(t, c.ExplainPanic(0, panicked).Causes)
 }

@@ -51,7 +51,7 @@ func (m *model) addLoss(invalid *InvalidMessage, number int, had claim, last *En
 		endsInSnapshot := last.Index == max(r.installed.Index, r.compacted)
 		if isLongEnough && (last.Term <= 0 || endsInSnapshot) {
 			return invalid.addCause(
-				"LastLogTerm must be the term of the last entry, also if that is in the snapshot (§7)")
+				"LastLogTerm must be the term of the last entry, even if that is in the snapshot (§7)")
 		}
 		if restored := m.vars[number].restored; last.Index <= 0 && restored > 0 && restored >= had.entry.Index {
 			return invalid.addCause(fmt.Sprintf("that entry is in its snapshot up to index %d. If the log has no "+
@@ -105,10 +105,10 @@ func (m *model) addSecondVote(invalid *InvalidMessage, s sentMessage, b ballot, 
 		invalid.addCause(crash)
 		invalid.bug = OneVoteAcrossCrash
 	case given.event.Message.Request != nil && isKnown && term < b.term:
-		invalid.addCause(fmt.Sprintf("it stayed in term %d when it gave the first vote. "+
+		invalid.addCause(fmt.Sprintf("it stayed in term %d when it granted the first vote. "+
 			"It must adopt the term of a request before it votes", term))
 	case b.candidate != s.from && m.replicas[s.from].leaderTerm == b.term:
-		invalid.addCause(fmt.Sprintf("before the second vote, replica %d received a message of the leader of term %d",
+		invalid.addCause(fmt.Sprintf("before the second vote, replica %d received a message from the leader of term %d",
 			s.from, b.term)).advise(keepVote)
 	}
 	return invalid
@@ -206,7 +206,8 @@ func (m *model) describeLateVotes(replica, term int) string {
 			replica, e.lateVote, term)
 	case isEarlierElection && m.missingVotes(replica, e.term) == "":
 		return fmt.Sprintf("replica %d won term %d, and requested no votes in term %d. A leader must step down when "+
-			"its term changes, and check its role under the same lock as it builds a request", replica, e.term, term)
+			"its term changes, and check its role in the same critical section that builds a request",
+			replica, e.term, term)
 	case isEarlierElection:
 		return fmt.Sprintf("replica %d requested votes in term %d, but not in term %d", replica, e.term, term)
 	}
@@ -237,8 +238,8 @@ func (m *model) describeWrongCommit(s sentMessage, commit int) string {
 		return fmt.Sprintf("a quorum has stored entry %d, but the entry has an earlier term. "+
 			"It is committed together with the first entry of term %d (§5.4.2)", commit, s.Term)
 	case e.term == s.Term && e.lateAck > 0:
-		return fmt.Sprintf("replica %d also received an acknowledgement of term %d after it had started the election "+
-			"of term %d", s.from, e.lateAck, s.Term)
+		return fmt.Sprintf("replica %d also received an acknowledgement from term %d after it had started the "+
+			"election of term %d", s.from, e.lateAck, s.Term)
 	case led > 0 && old != nil && r.haltedAt < m.leaders[led].event.At &&
 		isQuorum(func(voter int) bool { return stored(voter) || old[voter] >= commit }):
 		return fmt.Sprintf("index %d has a quorum only with the acknowledgements that replica %d received as leader "+

@@ -58,7 +58,7 @@ func TestCausesNeedEvidence(t *testing.T) {
 		"second vote":          {func(s *script) { vote(s, 1, 4, 2); vote(s, 3, 4, 2) }, ""},
 		"vote of a candidate":  {func(s *script) { vote(s, 1, 4, 2); vote(s, 3, 1, 2) }, ""},
 		"vote of a leader":     {func(s *script) { vote(s, 2, 0, 1) }, ""},
-		"vote after heartbeat": {func(s *script) { vote(s, 2, 1, 1) }, "a message of the leader of term 1"},
+		"vote after heartbeat": {func(s *script) { vote(s, 2, 1, 1) }, "a message from the leader of term 1"},
 
 		"lost entry": {func(s *script) { s.request(1, 2, requestVote(2, Entry{}), nil) }, ""},
 		"lost in a crash": {func(s *script) {
@@ -173,8 +173,8 @@ func TestObstaclesNeedEvidence(t *testing.T) {
 		}
 	}
 	for want, events := range map[string]func(s *script){
-		"the leader has repeated the request that follows entry 1 (term 1) 20 times": func(s *script) { reject(s, 2) },
-		"replica 0 received a reply of term 2": func(s *script) {
+		"the leader has sent the request that follows entry 1 (term 1) 20 times": func(s *script) { reject(s, 2) },
+		"replica 0 received a reply with term 2": func(s *script) {
 			s.show(0, 1, true)
 			s.request(0, 2, appendEntries(1, entry(1, 1), 1), no(2))
 		},
@@ -217,7 +217,7 @@ func TestRequestWithoutTerm(t *testing.T) {
 	s.request(0, 2, installSnapshot(0, entry(1, 1)), nil)
 	f := s.result().Failure
 	require.Equal(t, TermMonotonicity, f.Property)
-	require.Contains(t, f.String(), "must set the field Term")
+	require.Contains(t, f.String(), "must set the Term field")
 	require.NotContains(t, f.String(), "persisted")
 }
 

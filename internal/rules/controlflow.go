@@ -194,7 +194,8 @@ func (m *instanceVars) blameIdleTimer(since time.Duration) blame {
 			last = fmt.Sprintf(" It last fired at %.6fs.", t.wake.at.Seconds())
 		}
 		return pointTo(&t.wait, "began to wait for a timer that did not fire while the replica was leader.%s A timer "+
-			"that has fired or was stopped stays silent until its next Reset, so a new leader must reset it", last)
+			"that has fired or was stopped does not fire again until its next Reset, so a new leader must reset it",
+			last)
 	}
 	return blame{}
 }
@@ -210,7 +211,7 @@ func (m *instanceVars) describeSilence(at time.Duration) (facts []string) {
 	found := []blame{m.blameIdleTimer(campaign.at)}
 	if elected := m.of(Role).lastChange(at, nil); elected != nil && elected.at > campaign.at {
 		found = append(found, m.blameDrop(elected, "the replica became leader"),
-			pointTo(elected, "made it leader. From there, it must send its first heartbeats at once (§5.2)"))
+			pointTo(elected, "made it leader. It must then send its first heartbeats immediately (§5.2)"))
 	}
 	for _, b := range found {
 		if b.fact != "" {

@@ -204,7 +204,8 @@ func (s applyOrder) describeSenders() []string {
 	fact := fmt.Sprintf("snapshots are sent to the service at %v; commands at %v", s.snapshot.site, s.command.site)
 	sendsCommands := func(function string) bool { return slices.Contains(s.command.site.Functions(), function) }
 	if !slices.ContainsFunc(s.snapshot.site.Functions(), sendsCommands) {
-		fact += ". Sends of different goroutines can overtake each other, so let one goroutine send both, in log order"
+		fact += ". Sends from different goroutines can overtake each other, " +
+			"so let one goroutine send both, in log order"
 	}
 	return []string{fact}
 }

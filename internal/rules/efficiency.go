@@ -98,7 +98,7 @@ func (c repetitions) countCopy(s sentMessage, heartbeat time.Duration) string {
 		return ""
 	}
 	return fmt.Sprintf("replica %d has sent its snapshot up to index %d to replica %d %d times since %.6fs, "+
-		"and has not waited for a reply", s.from, s.Last.Index, s.to, r.copies, r.since.Seconds())
+		"without waiting for a reply", s.from, s.Last.Index, s.to, r.copies, r.since.Seconds())
 }
 
 // countStep counts a reply to AppendEntries. It returns a warning after more than maxBacktrackSteps, or else "".
@@ -120,6 +120,6 @@ func (c repetitions) countStep(s sentMessage) string {
 	if r.steps <= maxBacktrackSteps {
 		return ""
 	}
-	return fmt.Sprintf("replica %d has rejected %d requests of replica %d in a row, and the leader went back by only "+
-		"one entry each time, down to index %d", s.from, r.steps, s.to, r.rejected)
+	return fmt.Sprintf("replica %d has rejected %d requests from replica %d in a row, "+
+		"and the leader went back by only one entry each time, down to index %d", s.from, r.steps, s.to, r.rejected)
 }

@@ -14,7 +14,7 @@ func (o *obstacles) findLaterTerms() {
 	for i, r := range o.replicas {
 		isOverdue := r.higherTermReply.term > o.shown[i].Term && o.Now-r.higherTermReply.at > o.ElectionTimeout/2
 		if o.safety != nil && o.Connected[i] && isOverdue {
-			o.add("replica %d received a reply of term %d at %.6fs, but is still in term %d. "+
+			o.add("replica %d received a reply with term %d at %.6fs, but is still in term %d. "+
 				"It must adopt the later term of each reply, and become a follower (§5.1)",
 				i, r.higherTermReply.term, r.higherTermReply.at.Seconds(), o.shown[i].Term)
 		}
@@ -54,7 +54,7 @@ func (o *obstacles) findElections() {
 		for j := range i {
 			if o.Connected[i] && o.Connected[j] && electsInLockstep(o.replicas[i], o.replicas[j]) {
 				o.add("replicas %d and %d start their elections at the same time, so each votes for itself. "+
-					"Choose each election timeout at random, also that of a candidate (§5.2)", j, i)
+					"Choose each election timeout at random, including a candidate's (§5.2)", j, i)
 			}
 		}
 	}
@@ -92,7 +92,7 @@ func (o *obstacles) findElection(voter int) {
 
 		formerVoters := slices.DeleteFunc(refused, o.current.Votes)
 		if len(formerVoters) > 0 {
-			fact += fmt.Sprintf("; %v are not voters anymore", formerVoters)
+			fact += fmt.Sprintf("; %v are no longer voters", formerVoters)
 			if isOutdated && !o.withheldVote(voter) {
 				o.mark(raftiface.FactAsksFormerVoters)
 			}
@@ -130,7 +130,7 @@ func (o *obstacles) describeIdleVoter(voter int, last election) (fact string, ti
 	timer = o.vars[voter].blameTimer(recent)
 	switch {
 	case r.staleRequestAt > recent:
-		fact += ". It only receives requests of an older term"
+		fact += ". It only receives requests from an older term"
 	case timer.fact == "" && last.term > 0 && r.ledTerm == last.term:
 		fact += ". It won that election, and has stepped down since"
 	}
@@ -152,8 +152,8 @@ func (o *obstacles) describeResult(candidate int, e election) string {
 		showsLog := r.lastElection.term > max(r.ledTerm, r.leaderTerm) // its log has not changed since its own requests
 		couldVote := request != nil && !hasVoted && r.highest.term == e.term
 		if couldVote && showsLog && !isMoreUpToDate(r.lastEntry.entry, request.Last) {
-			return fmt.Sprintf(". But replica %d has not voted in this term, and its log is not more up-to-date. "+
-				"So it must grant its vote (Figure 2, RequestVote)", i)
+			return fmt.Sprintf(". But replica %d has not voted in this term, and its log is not more up-to-date, "+
+				"so it must grant its vote (Figure 2, RequestVote)", i)
 		}
 	}
 	return ""

@@ -29,7 +29,7 @@ func checkRequestTerm(m *model, s sentMessage) *InvalidMessage {
 
 	if r.ledTerm >= before.term { // The term has survived the crash, so only this request is wrong.
 		return s.invalid(before.event, "replica %d, the leader of term %d, sends a request with term %d",
-			s.from, r.ledTerm, s.Term).addCause("it must set the field Term of each request to its current term")
+			s.from, r.ledTerm, s.Term).addCause("it must set the Term field of each request to its current term")
 	}
 	return s.invalid(before.event,
 		"replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
@@ -84,8 +84,8 @@ func checkTimeout(m *model, s sentMessage) *InvalidMessage {
 		return nil
 	}
 	return s.invalid(nil,
-		"replica %d requests votes in term %d, but answered messages of the leader of term %d at %.6fs and %.6fs. "+
-			"Each of them must restart the election timer, also if the replica rejects its entries",
+		"replica %d requests votes in term %d, but answered messages from the leader of term %d at %.6fs and %.6fs. "+
+			"Each of them must restart the election timer, even if the replica rejects its entries",
 		s.from, s.Term, r.leaderTerm, r.contacts.previous.Seconds(), r.contacts.last.Seconds())
 }
 

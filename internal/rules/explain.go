@@ -53,7 +53,7 @@ func (r *Result) ExplainBrokenRule() (e Explanation) {
 			e.SharedCause = m.name()
 		}
 		if r.ExplainDoubleVote().Bug == "" {
-			e.Causes = []string{fmt.Sprintf("before that, at %.6fs, a message broke the rule %s: %s",
+			e.Causes = []string{fmt.Sprintf("before that, at %.6fs, a message violated %s: %s",
 				m.Event.At.Seconds(), m.Rule, strings.Join(m.explained(), "\n"))}
 		}
 	} else if r.Failure.Property == ElectionSafety && r.Failure.Line == "" && r.hasUnelectedLeader() {
@@ -110,7 +110,8 @@ func (r *Result) ExplainLostState() Explanation {
 		case e.Kind == trace.Halted:
 			crash = e
 		case e.Kind == trace.Booted:
-			cause := fmt.Sprintf("replica %d crashed at %.6fs, after a message that it had not persisted: %s",
+			cause := fmt.Sprintf("replica %d crashed at %.6fs, "+
+				"after sending a message that depended on unpersisted state: %s",
 				e.From, crash.At.Seconds(), strings.Join(m.explained(), "\n"))
 			return Explanation{Bug: cmp.Or(m.blame.bug, string(m.Rule)), Causes: []string{cause}}
 		}

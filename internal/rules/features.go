@@ -55,8 +55,8 @@ func (c *Checker) checkPreVote(replica, term int) string {
 	if c.isolatedTerms[replica] < isolatedElectionLimit || c.MayVoteAlone() {
 		return ""
 	}
-	return fmt.Sprintf("replica %d has begun %d new terms up to term %d, and received no message meanwhile. "+
-		"With PreVote, it may raise its term only after a quorum has agreed", replica, c.isolatedTerms[replica], term)
+	return fmt.Sprintf("replica %d started %d new terms up to term %d, without receiving any message. With PreVote, "+
+		"it may raise its term only after a quorum has agreed", replica, c.isolatedTerms[replica], term)
 }
 
 // checkLeaderVotes checks that a new leader may have been a voter when it started its election.
@@ -135,6 +135,6 @@ func (c *Checker) checkOneChange(e trace.Event) string {
 
 	holders := slices.DeleteFunc(raftiface.AllVoters(c.config.Replicas).Voters, func(i int) bool { return !has(i) })
 	return fmt.Sprintf("at %.6fs, replica %d sent the configuration at index %d (%v) before the one at index %d (%v) "+
-		"was committed: only the replicas %v had that one. The next step of a change must wait for the commit",
+		"was committed: only replicas %v had that one. The next step of a change must wait for the commit",
 		next.at.Seconds(), next.leader, e.Index, e.Members, previous.index, previous.members, holders)
 }

@@ -78,7 +78,7 @@ func TestBrokenFeature(t *testing.T) {
 		}},
 		{"a leader that has applied its removal", membership, "replica 2 is leader of term 2, but it knew",
 			func(s *script) { remove(s, 0, 2); lead(s) }},
-		{"a change before the previous one is committed", membership, "only the replicas [0 1] had that one",
+		{"a change before the previous one is committed", membership, "only replicas [0 1] had that one",
 			func(s *script) { changeTwice(s, 1) }},
 		{"a change after the previous one is committed", membership, "", func(s *script) { changeTwice(s, 1, 2) }},
 		{"a leader that does not know its removal", membership, "", func(s *script) { remove(s, 0); lead(s) }},

@@ -75,7 +75,7 @@ func (o *Observer) checkFirstHeartbeat(replica int, heartbeat, now time.Duration
 		return
 	}
 
-	fact := fmt.Sprintf("replica %d was leader of term %d from %.6fs to %.6fs, but sent no message in this time",
+	fact := fmt.Sprintf("replica %d was leader of term %d from %.6fs to %.6fs, but sent no message during that time",
 		replica, l.term, l.since.Seconds(), now.Seconds())
 	if votes := c.unelected(replica, l.term); votes != nil { // The bug is the claim to be leader, not the silence.
 		o.fail(Failure{Property: ElectionQuorum, At: now, What: []string{votes[0], fact}, Causes: votes[1:]})

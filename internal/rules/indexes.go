@@ -105,7 +105,7 @@ func (m *instanceVars) describeStale(i indexValue) string {
 
 	when := "in an earlier term"
 	if i.set.at == m.bootedAt {
-		when = "at the start of the replica"
+		when = "at startup"
 	} else if term, ok := m.termAt(i.set.at); ok {
 		when = fmt.Sprint("in term ", term)
 	}

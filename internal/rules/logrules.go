@@ -107,7 +107,7 @@ func checkLogMatching(m *model, s sentMessage) *InvalidMessage {
 func describeAlias(s sentMessage) string {
 	for _, e := range entriesShownBy(s.Message) {
 		if e.Term > s.Term {
-			return fmt.Sprintf("this request of term %d has %s, which is of a later term", s.Term, describeEntry(e))
+			return fmt.Sprintf("this request of term %d has %s, which is from a later term", s.Term, describeEntry(e))
 		}
 	}
 	return ""
@@ -187,7 +187,7 @@ func checkLeaderPersisted(m *model, s sentMessage) *InvalidMessage {
 	}
 	return s.invalid(nil, "replica %d, the leader of term %d, says that %s is committed, but has not stored it: "+
 		"the replica has persisted nothing %s. The others that have stored it are not a quorum of %s",
-		s.from, s.Term, describeEntry(entry), s.since("the call of Start"), describeConfigurations(configurations))
+		s.from, s.Term, describeEntry(entry), s.since("the call to Start"), describeConfigurations(configurations))
 }
 
 // checkCommitQuorum checks Commit Quorum: a commit index or a snapshot covers only committed entries. An entry is

@@ -87,7 +87,7 @@ func (c *configurations) explain(index int, to raftiface.Membership) string {
 			return ""
 		case leads:
 			text = fmt.Sprintf("no accepted change leads to it from %v. At %.6fs replica %d refused to change the "+
-				"members to %v: ChangeMembership returned false, and must then do nothing",
+				"membership to %v: ChangeMembership returned false, and must then do nothing",
 				latest.members, change.at.Seconds(), change.replica, change.to)
 		}
 	}

@@ -231,7 +231,7 @@ func TestWrongMembers(t *testing.T) {
 		{"not requested", want + "no requested change leads to it from voters [0 1 2]",
 			func(s *script) { s.change(0, voters(0, 2)) }},
 		{"refused", want + "no accepted change leads to it from voters [0 1 2]. At 0.001000s replica 1 refused to " +
-			"change the members to voters [0 1]: ChangeMembership returned false, and must then do nothing",
+			"change the membership to voters [0 1]: ChangeMembership returned false, and must then do nothing",
 			func(s *script) { s.change(1, voters(0, 1)); s.refuse(1) }},
 		{"refused by one leader and accepted by the next", "",
 			func(s *script) { s.change(0, voters(0, 1)); s.refuse(0); s.change(1, voters(0, 1)) }},

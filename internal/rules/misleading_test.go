@@ -129,8 +129,8 @@ func TestEmptySnapshot(t *testing.T) {
 
 func TestLostAcknowledgement(t *testing.T) {
 	for isLost, want := range map[bool]string{
-		true:  "the replicas [3] have stored index 2, but their replies never reached replica 0",
-		false: "has received acknowledgements of a quorum up to index 2, but its commit index is 1",
+		true:  "replicas [3] have stored index 2, but their replies never reached replica 0",
+		false: "has received acknowledgements from a quorum up to index 2, but its commit index is 1",
 	} {
 		s := elected()
 		for _, follower := range []int{1, 3} {
@@ -153,7 +153,7 @@ func TestSnapshotIsNotRepeated(t *testing.T) {
 		s.request(0, 2, appendEntries(1, entry(1, 1), 1, 1), no(1))
 	}
 	facts := s.obstacles()
-	require.Contains(t, facts, "the leader has repeated the request that follows entry 1 (term 1) 20 times")
+	require.Contains(t, facts, "the leader has sent the request that follows entry 1 (term 1) 20 times")
 	require.NotRegexp(t, "crash|persist", facts)
 }
 
@@ -167,7 +167,7 @@ func TestHintPointsForwards(t *testing.T) {
 		s.request(0, 1, appendEntries(1, Entry{}, 1, 1), reply)
 	}
 	facts := s.obstacles()
-	require.Regexp(t, `the leader has repeated .* Replica 1 has a snapshot up to index 1. The last reply was {Next:2}`,
+	require.Regexp(t, `the leader has sent .* Replica 1 has a snapshot up to index 1. The last reply was {Next:2}`,
 		facts)
 	require.NotContains(t, facts, "must")
 }

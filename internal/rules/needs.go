@@ -75,8 +75,8 @@ func (n *Needs) DescribeDelay() []string {
 	if d.Replica >= 0 {
 		who += fmt.Sprint(" of replica ", d.Replica)
 	}
-	return []string{fmt.Sprintf("the failure needs a delay %v in %s: "+
-		"%s waited there for %v, until %.6fs, and other goroutines could change the state meanwhile",
+	return []string{fmt.Sprintf("the failure needs a delay %v in %s: %s waited there for %v, until %.6fs, "+
+		"and other goroutines could change the state in the meantime",
 		d.Point, d.Place, who, (d.Until - d.Since).Round(time.Millisecond), d.Until.Seconds())}
 }
 
@@ -96,7 +96,7 @@ func (n *Needs) DescribeFaults() []string {
 
 	text := fmt.Sprintf("the run also fails with only %d of its %d faults: ", len(n.Faults), n.Total)
 	if len(n.Faults) == n.Total {
-		text = "no fault could be left out: "
+		text = "none of the faults could be removed: "
 	}
 
 	text += strings.Join(nameFaults(n.Faults), "; ")

@@ -176,7 +176,7 @@ func (o *obstacles) findIgnored() {
 			older := o.shown[from].Term
 			later := o.shown[by].Term
 			if o.current.Votes(from) && o.Connected[from] && o.Connected[by] && n >= manyIgnored && older < later {
-				o.add("replica %d, in term %d, did not reply to the last %d messages of replica %d, "+
+				o.add("replica %d, in term %d, did not reply to the last %d messages from replica %d, "+
 					"which have an older term", by, later, n, from)
 				o.markIgnored(from)
 			}
@@ -212,7 +212,7 @@ func (o *obstacles) findNeglectedFollower(leader, follower int) {
 			"%d, most recently %s", skipped.since.Seconds(), leader, follower, skipped.unread, skipped.method)
 		return
 	}
-	o.add("replica %d, the leader, sends nothing to replica %d anymore", leader, follower)
+	o.add("replica %d, the leader, no longer sends anything to replica %d", leader, follower)
 	o.addBlame(o.vars[leader].blameNextIndex(follower))
 }
 
@@ -245,21 +245,21 @@ func (o *obstacles) addRejections(leader, follower int, r rejectionStreak) {
 	fact := fmt.Sprintf("replica %d, the leader, makes no progress with replica %d, which has rejected entries "+
 		"%d times in a row, and has applied entries up to index %d", leader, follower, r.requests, applied)
 	if r.snapshots > 0 {
-		fact += fmt.Sprintf(". The leader has sent %d snapshots meanwhile, the last one up to index %d",
+		fact += fmt.Sprintf(". The leader has sent %d snapshots in the meantime, the last one up to index %d",
 			r.snapshots, r.snapshotIndex)
 	}
 
 	request := "the last request follows " + describeEntry(r.prev)
 	if r.repeats >= manyRejected {
-		request = fmt.Sprintf("the leader has repeated the request that follows %s %d times",
+		request = fmt.Sprintf("the leader has sent the request that follows %s %d times",
 			describeEntry(r.prev), r.repeats)
 	}
 
 	term := o.termOf(r.prev.Index)
 	switch {
 	case r.laterTerm > 0:
-		request = fmt.Sprintf("the last rejection has term %d, which is later than that of the request. "+
-			"So the leader must step down (§5.1)", r.laterTerm)
+		request = fmt.Sprintf("the last rejection has term %d, which is later than the request's, "+
+			"so the leader must step down (§5.1)", r.laterTerm)
 	case r.prev.Index <= applied && term > 0 && r.prev.Term > 0 && term != r.prev.Term:
 		request += fmt.Sprintf(". The committed entry at this index has term %d", term)
 	case r.prev.Index <= applied && r.prev.Index < o.replicas[follower].snapshotIndex():
@@ -322,11 +322,11 @@ func (o *obstacles) findNotCommitted() {
 			}
 		}
 		if !o.current.Quorum(func(voter int) bool { return voter == i || arrived[voter] >= n }) && lost != nil {
-			o.add("the replicas %v have stored index %d, but their replies never reached replica %d, the leader of "+
-				"term %d. It has received no other reply for this index since", lost, n, i, term)
+			o.add("replicas %v have stored index %d, but their replies never reached replica %d, "+
+				"the leader of term %d. It has received no other reply for this index since", lost, n, i, term)
 			continue
 		}
-		o.add("replica %d, the leader of term %d, has received acknowledgements of a quorum up to index %d, "+
+		o.add("replica %d, the leader of term %d, has received acknowledgements from a quorum up to index %d, "+
 			"but its commit index is %d", i, term, n, r.committed)
 		o.addBlame(o.vars[i].blameNotCommitted(o.Now, i, arrived, n))
 	}

@@ -107,9 +107,9 @@ func TestRejectionsOfALaterTerm(t *testing.T) {
 		o.addRejections(0, 1, p.replicas[1].peers[0].rejected)
 		return o.facts[1]
 	}
-	require.Contains(t, describe(2), "has term 2, which is later than that of the request. So the leader must step")
+	require.Contains(t, describe(2), "has term 2, which is later than the request's, so the leader must step")
 	request.Term = 2
-	require.Contains(t, describe(2), "the leader has repeated the request")
+	require.Contains(t, describe(2), "the leader has sent the request")
 }
 
 func TestDescribeSnapshots(t *testing.T) {
@@ -165,7 +165,7 @@ func TestObstaclesOfFollower(t *testing.T) {
 		want     string // the last fact
 	}{
 		{"both have the entry", func(l messageLog) { reject(l, 1) },
-			`^the leader has repeated the request that follows entry 3 \(term 1\) 20 times$`},
+			`^the leader has sent the request that follows entry 3 \(term 1\) 20 times$`},
 		{"the leader names a wrong term", func(l messageLog) { reject(l, 2) },
 			`entry 3 \(term 2\) .* The committed entry at this index has term 1`},
 		{"the rejections are of an earlier leadership", func(l messageLog) {

@@ -36,8 +36,8 @@ func (c *Checker) describeNextIndex(replica int, next namedField, now time.Durat
 	led := c.LastLedTerm(replica)
 	fact := fmt.Sprintf("it had %s = %v, and last sent entries or heartbeats in term %d", next.name, next.Value, led)
 	if term, ok := c.variables.instances[replica].termAt(now); ok && term > led && !c.mayLead(replica, now) {
-		fact += fmt.Sprintf(". It is in term %d now, so goroutines of the old term must check the role and the term "+
-			"after each Lock, before they read the log", term)
+		fact += fmt.Sprintf(". It is in term %d now, so goroutines from the old term must check the role and the "+
+			"term after each Lock, before they read the log", term)
 	}
 	return fact
 }
@@ -85,8 +85,8 @@ func (m *instanceVars) describeOldCall(snapshot int, now time.Duration) (b blame
 			request.Prev.Index, snapshot)
 	}
 	if call := m.compaction; call.Kind != 0 && call.At == now && call.Index < snapshot {
-		b.fact = fmt.Sprintf("its service had just called Snapshot for index %d, but it has received a snapshot up to "+
-			"index %d meanwhile. It must ignore such a call", call.Index, snapshot)
+		b.fact = fmt.Sprintf("its service had just called Snapshot for index %d, but it has received a snapshot up "+
+			"to index %d in the meantime. It must ignore such a call", call.Index, snapshot)
 	}
 	return b
 }

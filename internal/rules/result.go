@@ -118,7 +118,7 @@ func (r *Result) CheckHistory() {
 func (r *Result) checkWith(check func(checker.History, time.Duration) checker.Result) {
 	defer func() {
 		if v := recover(); v != nil {
-			fact := fmt.Sprint("the check of the history panicked: ", v)
+			fact := fmt.Sprint("the history check panicked: ", v)
 			r.Failure = &Failure{Property: Harness, At: r.Virtual, What: []string{fact}, Detail: string(debug.Stack())}
 		}
 	}()
@@ -150,7 +150,7 @@ func (r *Result) addCheck() {
 		f.Context = []string{"the run also failed with: " + before.String()}
 		r.Failure = &f
 	default:
-		before.Context = append(before.Context, "history of the clients: "+f.What[0])
+		before.Context = append(before.Context, "client history: "+f.What[0])
 	}
 }
 

@@ -99,7 +99,7 @@ func TestPanicOfTheCheckBlamesRaftcheck(t *testing.T) {
 	var r Result
 	r.checkWith(func(checker.History, time.Duration) checker.Result { panic("a bug") })
 	require.Equal(t, Harness, r.Failure.Property)
-	require.Equal(t, []string{"the check of the history panicked: a bug"}, r.Failure.Facts())
+	require.Equal(t, []string{"the history check panicked: a bug"}, r.Failure.Facts())
 }
 
 func checked(verdict checker.Verdict) checker.Result {

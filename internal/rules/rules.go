@@ -145,7 +145,7 @@ func (s sentMessage) invalid(against *trace.Event, fact string, args ...any) *In
 // since completes the sentence "the replica has persisted nothing ...", given the event that required a save.
 func (s sentMessage) since(event string) string {
 	if s.event.Saves == 0 {
-		return "since it started for the first time"
+		return "since it first started"
 	}
 	return "since " + event
 }

@@ -402,8 +402,8 @@ func TestMessagesOfAService(t *testing.T) {
 }
 
 func TestFacts(t *testing.T) {
-	const late = "replica 0 won term 1, and requested no votes in term 2. A leader must step down when its " +
-		"term changes, and check its role under the same lock as it builds a request"
+	const late = "replica 0 won term 1, and requested no votes in term 2. A leader must step down when its term " +
+		"changes, and check its role in the same critical section that builds a request"
 	for _, c := range []struct {
 		name     string
 		scenario func(s *script)
@@ -489,7 +489,7 @@ func TestFacts(t *testing.T) {
 			s.request(0, 1, appendEntries(2, entry(1, 1), 2), nil)
 		}, []string{"replica 0, in term 2, says that index 2 is committed, " +
 			"but a quorum has acknowledged entries only up to index 1 (voters [0 1 2 3 4])",
-			"replica 0 also received an acknowledgement of term 1 after it had started the election of term 2"}},
+			"replica 0 also received an acknowledgement from term 1 after it had started the election of term 2"}},
 		{"a snapshot with the leader's term", func(s *script) {
 			s.elect(0, 2, entry(1, 1), 1, 3)
 			s.request(0, 2, appendEntries(2, Entry{}, 1, 1), nil)

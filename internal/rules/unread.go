@@ -135,7 +135,7 @@ func (c *Checker) countSent(m *trace.Message) {
 	isInconsistent := r.recordEmptyLogIndex(m)
 	if isInconsistent {
 		r.unread |= voteRequests
-		c.Unread = addText(c.Unread, "the logs of candidates, because votes and entries count from different indexes")
+		c.Unread = addText(c.Unread, "candidates' logs, because votes and entries count from different indexes")
 		return
 	}
 	r.learnNumbering(m)
@@ -295,7 +295,7 @@ func (c *Checker) omissions() (all []omission) {
 		add(voting, "the votes that elected the leader")
 	}
 	if mayBeMisread && (committed && !r.sawEntries || elected && r.seen == 0) {
-		add(appending, "the messages of the leader")
+		add(appending, "the leader's messages")
 	}
 	if committed && r.sawEntries {
 		if r.seen&appendReplies == 0 && (r.sawAckWithoutIndex || mayBeMisread) {

@@ -69,7 +69,7 @@ func TestRulesThatAreOff(t *testing.T) {
 			[]string{"the index that a reply to AppendEntries acknowledges (MatchIndex)"},
 			allRulesBut(OneVote, ElectionSafety, ElectionQuorum, LeaderAppendOnly, LogMatching)},
 		{"everything is read as another message", func(m *trace.Message) { m.Raft = &raftiface.Message{} },
-			[]string{"the votes that elected the leader", "the messages of the leader"}, Rules()},
+			[]string{"the votes that elected the leader", "the leader's messages"}, Rules()},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := resultOf(c.change)

@@ -35,7 +35,7 @@ func (c *Checker) DescribeDecoding() (notes []string) {
 	for _, rule := range c.unobserved() {
 		why := "a socket does not show when the Raft handles a message"
 		if rule == PersistBeforeReply {
-			why = "C code or mapped memory can save without a sync that raftcheck sees"
+			why = "C code or mapped memory can persist data without a visible fsync"
 		}
 		notes = append(notes, fmt.Sprintf("messages were not checked for %s, because %s", rule, why))
 	}
@@ -46,7 +46,7 @@ func (c *Checker) DescribeDecoding() (notes []string) {
 	}
 
 	for _, unread := range c.Unread {
-		notes = append(notes, fmt.Sprintf("Program.Decode has not read %s. So these rules miss bugs: %s",
+		notes = append(notes, fmt.Sprintf("Program.Decode could not read %s, so these checks may miss bugs: %s",
 			unread, strings.Join(off, ", ")))
 	}
 	return notes

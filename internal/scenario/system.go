@@ -90,7 +90,7 @@ func (storeSystem) CanOmitFaults() bool { return false }
 
 func (storeSystem) Play(t *testing.T, sc Scenario, config sim.Config) *rules.Result {
 	if len(config.Changes) > 0 {
-		f := &rules.Failure{Property: rules.UnmatchedChange, What: []string{"the runs of a store cannot be changed"}}
+		f := &rules.Failure{Property: rules.UnmatchedChange, What: []string{"storage runs cannot be changed"}}
 		return &rules.Result{Replicas: sc.Replicas, Failure: f, Trace: &trace.Log{}}
 	}
 	return sc.Store(t, config.TimingSeed()) // A store has no timing, so a variation is another sequence of calls.

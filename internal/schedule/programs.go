@@ -47,23 +47,24 @@ const (
 const noFaults = "NoFaults"
 
 var families = []family{
-	{name: noFaults, claim: "Concurrent operations take effect one after the other."},
+	{name: noFaults, claim: "Concurrent operations take effect one at a time."},
 	{
-		name: "Partitions", claim: "A server that is cut off does not answer with old data.", needsPeers: true,
+		name: "Partitions", claim: "A partitioned server does not return stale data.", needsPeers: true,
 		faults: []fault{
 			withWrites((*generator).isolate), withWrites((*generator).isolate), withWrites((*generator).split),
 			withWrites((*generator).cutOneWay),
 		},
 	},
 	{
-		name: "Network", claim: "Late packets and reset or silent connections do no harm.", needsPeers: true,
+		name: "Network", claim: "The cluster tolerates delayed packets, " +
+			"connection resets and connections that go silent.", needsPeers: true,
 		guarantees: []sim.Guarantee{scenario.Retries, scenario.Reconnects},
 		faults: []fault{
 			(*generator).changeNetwork, (*generator).swizzle, (*generator).reset,
 		},
 	},
 	{
-		name: "Pauses", claim: "A server that stood still does not answer with old data.", needsPeers: true,
+		name: "Pauses", claim: "A server that was paused does not return stale data.", needsPeers: true,
 		faults: []fault{
 			(*generator).pauseOne, (*generator).pauseWithLatePackets, (*generator).stall,
 		},
@@ -75,7 +76,7 @@ var families = []family{
 		guarantees: []sim.Guarantee{scenario.DurableRetries, scenario.Durability},
 	},
 	{
-		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or sync.", seeds: 6,
+		name: "PowerLosses", claim: "Acknowledged writes survive a power loss at any write or fsync.", seeds: 6,
 		endsProcesses: true,
 		faults: []fault{
 			(*generator).crashSome, (*generator).losePowerAtWrite, (*generator).crashAroundSave,
@@ -89,7 +90,7 @@ var families = []family{
 		},
 	},
 	{
-		name: "Clocks", claim: "Clocks that jump or run at other speeds do no harm.",
+		name: "Clocks", claim: "The cluster tolerates clock jumps and clock drift.",
 		needsPeers: true, skewsClocks: true,
 		faults: []fault{(*generator).moveClock, (*generator).isolateSlowClock},
 	},
@@ -133,7 +134,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		missing = "third server"
 	}
 
-	add("CatchUp", "A server that has missed many writes gets them all, also if it is hit meanwhile.",
+	add("CatchUp", "A server that has missed many writes catches up, even if a fault interrupts it.",
 		defaultSeeds, missing,
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, "CatchUp", multiServer).catchUp()
@@ -151,7 +152,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		missing = "Program.Admin"
 	}
 
-	add(maintenance, "The operations of an administrator do no harm, even if a fault interrupts them.", 6, missing,
+	add(maintenance, "Administrative operations are safe, even if a fault interrupts them.", 6, missing,
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, maintenance, anySize).maintenance(p)
 		})
@@ -160,7 +161,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		missing = "Program.UpgradeFrom"
 	}
 
-	add("Upgrade", "The cluster keeps its data while one server after the other gets another version.",
+	add("Upgrade", "The cluster keeps its data during a rolling upgrade.",
 		defaultSeeds, missing,
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, "Upgrade", anySize).upgrade(p.Leaves)
@@ -176,7 +177,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 	default:
 		missing = ""
 	}
-	add(corruption, "A server with a corrupt file may stop or recover, but serves no wrong data.", 8, missing,
+	add(corruption, "A server with a corrupt file may stop or recover, but never serves wrong data.", 8, missing,
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, corruption, multiServer).corruptions()
 		})
@@ -185,7 +186,7 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, "Swarm", anySize).swarm(allowed)
 		})
-	add("Ambush", "Faults just after a write, a sync, a start or an election do no harm.",
+	add("Ambush", "The cluster tolerates faults just after a write, an fsync, a start or an election.",
 		defaultSeeds, "",
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, "Ambush", multiServer).ambush(p)

@@ -41,13 +41,12 @@ func generators(p programiface.Program) []randomScenario {
 	}
 
 	const (
-		raftAmbush = "Faults between the steps of the protocol do no harm, " +
-			"and the cluster stays as good as a new one."
-		serviceAmbush = "The service stays linearizable if faults come between the steps of the protocol, " +
-			"and then answers."
+		raftAmbush    = "The cluster tolerates faults between protocol steps, and then works as well as a new one."
+		serviceAmbush = "The service stays linearizable when faults occur between protocol steps, " +
+			"and answers its clients afterwards."
 		combinations = "A replica recovers from each fault at each protocol step, whatever the shape of its log, " +
 			"and can then vote and lead."
-		absence = "A write takes effect once, also if its client is cut off for minutes and then repeats it."
+		absence = "A write takes effect once, even if its client is cut off for minutes and then retries it."
 	)
 	return append([]randomScenario{
 		{of("Swarm", raftClaim, figure3, maxSwarmReplicas, swarmSeeds), Raft, generateSwarm},

@@ -171,7 +171,8 @@ func (s Schedule) Validate() error {
 	last := Moment(0)
 	for i, a := range s.Actions {
 		if a.At < last {
-			return fmt.Errorf("action %d of %d: %s at %v comes after an action at %v; want actions in order of time",
+			return fmt.Errorf("action %d of %d: %s at %v comes after an action at %v; "+
+				"want actions in chronological order",
 				i+1, len(s.Actions), a.Do, a.At, last)
 		}
 		if err := cmp.Or(a.validate(s.System, s.Replicas), a.checkLimits(s.Replicas)); err != nil {
@@ -183,7 +184,8 @@ func (s Schedule) Validate() error {
 	last = 0
 	for i, op := range s.Operations {
 		if op.At < last {
-			return fmt.Errorf("operation %d of %d: %v at %v comes after one at %v; want operations in order of time",
+			return fmt.Errorf("operation %d of %d: %v at %v comes after one at %v; "+
+				"want operations in chronological order",
 				i+1, len(s.Operations), op.Input, op.At, last)
 		}
 		if op.Replica != nil && (*op.Replica < 0 || *op.Replica >= s.Replicas) {

@@ -180,7 +180,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"no such cue": {with(`{"at": "1s", "do": "await", "on": ["sneezes"]}`, ""),
 			`await: the field "on" has "sneezes", want one of ["asks" `},
 		"no such promise": {with(`{"at": "1s", "do": "probe", "promises": ["gold"]}`, ""),
-			`probe: the field "promises" has "gold", but the probe of a Raft checks only ["spare" `},
+			`probe: the field "promises" has "gold", but for a Raft the action supports only ["spare" `},
 		"no such fate": {with(`{"at": "1s", "do": "unblock", "earlier": "eat"}`, ""), `"earlier" has "eat"`},
 		"no form": {with(`{"at": "1s", "do": "block", "replica": "actor", "earlier": "lose"}`, ""),
 			`block: the field "messages" is missing`},

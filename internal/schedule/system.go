@@ -100,7 +100,7 @@ func (s Schedule) validateSystem() error {
 		{`"replica" of an operation`, asksOne, s.System != Service},
 	} {
 		if field.isSet && !field.isFor {
-			return fmt.Errorf("the test has %s, but the field %s is for another subject", s.System, field.name)
+			return fmt.Errorf("the test has %s, but the field %s is for another kind of system", s.System, field.name)
 		}
 	}
 	return nil

@@ -118,7 +118,7 @@ func (c runningSystem) replicaOf(t Target) (replica int, ok bool) {
 func (a Action) validateNames(system System) error {
 	for _, guarantee := range a.Guarantees {
 		if known := guaranteesOf[system]; !slices.Contains(known, guarantee) {
-			return fmt.Errorf(`the field "promises" has %q, but the probe of %s checks only %q`,
+			return fmt.Errorf(`the field "promises" has %q, but for %s the action supports only %q`,
 				guarantee, system, known)
 		}
 	}

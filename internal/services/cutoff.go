@@ -103,7 +103,7 @@ func (c *Services) healCutoffs() {
 // LoseReplies starts or stops dropping all replies of a server to its clients. The server still
 // executes their operations.
 func (c *Services) LoseReplies(server int, lose bool) {
-	c.setLoss(lose, "replies", server, fmt.Sprintf("receive replies of server %d", server),
+	c.setLoss(lose, "replies", server, fmt.Sprintf("receive replies from server %d", server),
 		func(client int) *labrpc.Link { return c.Network().Link(server, client) })
 }
 

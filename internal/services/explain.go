@@ -43,7 +43,7 @@ func (c *Services) explainWrongAnswer(r *rules.Result) (e rules.Explanation) {
 		e.Causes = []string{cause}
 		e.AnyOrder = found.AnyOrder
 	}
-	e.Context = []string{"no message between the servers broke a rule of Raft"}
+	e.Context = []string{"no message between the servers violated a Raft invariant"}
 	return e
 }
 

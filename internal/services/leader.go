@@ -1,10 +1,10 @@
 package services
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // Leader returns the server that sent messages as the leader of the latest term. ok is false if it is
@@ -36,7 +36,7 @@ func (c *Services) WaitForLeader(except ...int) (leader int) {
 	}
 	if !elected {
 		c.Fail(rules.ElectionLiveness,
-			fmt.Sprintf("for %v, no server except %v has sent a message as leader", c.ElectionTimeout(), except))
+			sim.Sprintf("for %v, no server except %v has sent a message as leader", c.ElectionTimeout(), except))
 	}
 	return leader
 }

@@ -12,8 +12,8 @@ import (
 func (c *Services) Acquire(client *clients.Client, name string) {
 	c.callLocker(client, "Acquire", name, serviceiface.Locker.Acquire)
 	if other, isHeld := c.lockHolders.LoadOrStore(name, client.ID); isHeld {
-		c.Fail(rules.MutualExclusion, fmt.Sprintf("Acquire of lock %q has returned for client %d, "+
-			"but client %d has acquired this lock before, and has not called Release", name, client.ID, other))
+		c.Fail(rules.MutualExclusion, fmt.Sprintf("Acquire of lock %q returned for client %d, "+
+			"but client %d acquired it earlier and has not called Release", name, client.ID, other))
 	}
 }
 
@@ -36,5 +36,5 @@ func (c *Services) callLocker(client *clients.Client, method, name string, call 
 		return nil
 	})
 	client.Step()
-	c.Note("client %d: %s has returned", cl.ID, what)
+	c.Note("client %d: %s returned", cl.ID, what)
 }

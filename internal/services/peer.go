@@ -111,8 +111,8 @@ func (p clientPeer) countNoKeyReply() {
 		return
 	}
 
-	cause := fmt.Sprintf("server %d has answered %s of client %d with ErrNoKey %d "+
-		"times, but the client asks again. It must return when a key does not exist",
+	cause := fmt.Sprintf("server %d has answered %s of client %d with ErrNoKey %d times, "+
+		"but the client keeps retrying. It must return when a key does not exist",
 		p.server, cl.operation.Load(), cl.ID, replies)
 	cl.c.ignoredAnswer.Store(&cause)
 }
@@ -162,9 +162,9 @@ func (cl *port) describeRequests() string {
 	}
 	for _, reply := range slices.Sorted(maps.Keys(servers)) {
 		if names := strings.Join(servers[reply], ", "); reply == "" {
-			text += fmt.Sprintf("\n  no reply of %s arrived before the call ended", names)
+			text += fmt.Sprintf("\n  no reply from %s arrived before the call ended", names)
 		} else {
-			text += fmt.Sprintf("\n  the last reply of %s: %s", names, reply)
+			text += fmt.Sprintf("\n  the last reply from %s: %s", names, reply)
 		}
 	}
 	if absent := cl.c.Others(cl.c.AllConnected()...); len(absent) > 0 {
@@ -186,7 +186,7 @@ func (cl *port) describeRetries() string {
 	if server < 0 {
 		return ""
 	}
-	return fmt.Sprintf("\n  server %d gave the reply %s %d times in a row. The client retries so often that "+
-		"raftcheck slowed it down to one request in %v",
+	return fmt.Sprintf("\n  server %d gave the reply %s %d times in a row. "+
+		"The client retries so often that raftcheck slowed it down to one request every %v",
 		server, cl.servers[server].reply.Load(), maxRepeats, throttleInterval)
 }

@@ -171,9 +171,9 @@ func (cl *port) await(what any, done <-chan error) (err error, answered bool) {
 	waited := (c.Now() - begin).Round(time.Second)
 	fact := fmt.Sprintf("client %d has received no answer to %v for %v", cl.ID, what, waited)
 	if waited > timeout {
-		fact += fmt.Sprintf(". The last fault, repair or change was %v ago", timeout)
+		fact += sim.Sprintf(". No fault was injected or healed, and nothing was reconfigured, in the last %v", timeout)
 	}
-	c.Fail(rules.ServiceLiveness, fact, "in this time, "+cl.describeRequests())
+	c.Fail(rules.ServiceLiveness, fact, "during that time, "+cl.describeRequests())
 	return nil, false
 }
 
@@ -186,7 +186,7 @@ func (c *Services) StartClients(n, keys int) {
 // each must end soon.
 func (c *Services) StopClients() {
 	c.StopIfFailed()
-	c.mustFinish(c.pool.Stop(), "the last operations of the clients")
+	c.mustFinish(c.pool.Stop(), "the clients' last operations")
 }
 
 // allowDuplicates keeps the history linearizable for a service whose sessions expire. Each time a session timeout

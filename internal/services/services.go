@@ -135,11 +135,11 @@ func (c *Services) observe(e trace.Event) {
 func (c *Services) mustFinish(wait func(), what string) {
 	timeout := sim.SettleTimeout + c.ElectionTimeout()
 	if !c.WaitFor(wait, c.AfterOutage(timeout)) {
-		facts := []string{fmt.Sprintf("%s have not ended %v after the faults stopped", what, timeout)}
+		facts := []string{sim.Sprintf("%s had not finished %v after the faults stopped", what, timeout)}
 		for id := range c.ports {
 			if cl := c.ports[id].Load(); cl != nil && cl.operation.Load() != "" {
 				facts = append(facts,
-					fmt.Sprintf("client %d still waits for an answer to %v. %s",
+					fmt.Sprintf("client %d is still waiting for an answer to %v. %s",
 						id, cl.operation.Load(), cl.describeRequests()))
 				break
 			}
@@ -156,7 +156,7 @@ func (c *Services) settle() {
 	c.BeginSettling("servers")
 	c.healCutoffs()
 	c.RestartAll()
-	c.mustFinish(c.WaitForScenario, "the operations of the scenario")
+	c.mustFinish(c.WaitForScenario, "the scenario's operations")
 	c.StopClients()
 	reader := c.NewClient()
 	c.mustFinish(func() { c.finalReads(reader) }, "reads of all keys")
@@ -176,7 +176,7 @@ func (c *Services) finalReads(reader *clients.Client) {
 
 	unproven, hasWritten := c.pool.UnprovenWrites()
 	if unproven != nil && !hasWritten {
-		c.NoteNotReached("each write of the scenario returned an error")
+		c.NoteNotReached("every write in the scenario returned an error")
 	}
 	for _, op := range unproven {
 		writer := c.ports[op.Client].Load() // another client than the reader, which must ask the servers
@@ -220,5 +220,5 @@ func (c *Services) mustRead(client *clients.Client, key string) {
 // shows nothing.
 func (c *Services) failOnlyErrors(operation string) {
 	c.Fail(rules.ServiceLiveness,
-		fmt.Sprintf("the client returned an error for each %s for %v without a fault", operation, sim.SettleTimeout))
+		fmt.Sprintf("the client returned an error for every %s for %v without a fault", operation, sim.SettleTimeout))
 }

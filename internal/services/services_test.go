@@ -82,9 +82,9 @@ func TestAsked(t *testing.T) {
 	})
 	require.Equal(t, `it has sent these requests: `+
 		`5 to server 0, 5 to server 1, 5 to server 2, 5 to server 3, 4 to server 4
-  no reply of server 0 arrived before the call ended
-  the last reply of server 1, server 2, server 4: {OK:false Value:""}
-  the last reply of server 3: {OK:true Value:""}
+  no reply from server 0 arrived before the call ended
+  the last reply from server 1, server 2, server 4: {OK:false Value:""}
+  the last reply from server 3: {OK:true Value:""}
   down or disconnected: servers [0]`, asked)
 	require.Equal(t, 3, r.History[0].Replica)
 }
@@ -102,9 +102,9 @@ func (p emptied) ReadSnapshot() []byte {
 // TestForgottenInSnapshot has servers that lack a part of their state after a restart.
 func TestForgottenInSnapshot(t *testing.T) {
 	for name, want := range map[string]string{
-		"Owners": `(?s)has received no answer to get\(.*the last reply of .*server 5: ` +
+		"Owners": `(?s)has received no answer to get\(.*the last reply from .*server 5: ` +
 			`{OK:false Value:""}`,
-		"Data": `(?s)returned no such key.*no message between the servers broke a rule of Raft`,
+		"Data": `(?s)returned no such key.*no message between the servers violated a Raft invariant`,
 	} {
 		service := kv.WithShards()
 		service.State = nil // Otherwise the states differ before a client notices it.
@@ -165,7 +165,7 @@ func TestClientThatOnlyReturnsErrors(t *testing.T) {
 		r := runKV(t, 1, service, func(c *Services) { c.NewClient().Put("x", "a") })
 		require.NotNil(t, r.Failure, operation)
 		require.Equal(t, rules.ServiceLiveness, r.Failure.Property)
-		require.Contains(t, r.Failure.Facts()[0], "returned an error for each "+operation+" of key x")
+		require.Contains(t, r.Failure.Facts()[0], "returned an error for every "+operation+" of key x")
 	}
 }
 
@@ -184,7 +184,7 @@ func TestEachKindOfWriteMustSucceed(t *testing.T) {
 		client.Do(checker.Input{Kind: checker.Delete, Key: "x"})
 	})
 	require.NotNil(t, r.Failure)
-	require.Contains(t, r.Failure.Facts()[0], "returned an error for each Delete of key x")
+	require.Contains(t, r.Failure.Facts()[0], "returned an error for every Delete of key x")
 }
 
 // A localClient asks one server for each read, and then says that the key has no value.
@@ -257,7 +257,7 @@ func TestRunWithoutASuccessfulWriteIsNoEvidence(t *testing.T) {
 		client.put = nil
 	})
 	require.Nil(t, r.Failure)
-	require.Contains(t, r.NotReached, "each write")
+	require.Contains(t, r.NotReached, "every write")
 }
 
 // TestClientsStartAtDifferentTimes tests that the clock gives each client and each server another ID.

@@ -32,12 +32,12 @@ func (c *Services) CheckSpeed(writes int) {
 			took = append(took, max(cl.lastCallDuration(), write-read))
 		}
 	}
-	c.Require(len(took) > 0, "no server has answered a write")
+	c.Require(len(took) > 0, "no server answered a write")
 
 	mean := trimmedMean(took)
 	switch limit := c.service.Latency; {
 	case limit == 0:
-		c.WarnIfAbove("milliseconds for a write", int(mean.Milliseconds()), int(c.Heartbeat().Milliseconds()/2))
+		c.WarnIfAbove("milliseconds per write", int(mean.Milliseconds()), int(c.Heartbeat().Milliseconds()/2))
 	case mean > limit:
 		c.FailWith(c.Failure(rules.Speed, fmt.Sprintf("one client wrote %d times without a fault. Even without the "+
 			"slowest tenth, a write took %v on average; want at most %v",
@@ -57,7 +57,7 @@ func trimmedMean(durations []time.Duration) time.Duration {
 
 // timeRead retries a read until it succeeds, and checks that delay as a recovery time. No fault may be in effect.
 func (c *Services) timeRead(client *clients.Client) {
-	goal := fmt.Sprintf("client %d had an answer to a read", client.ID)
+	goal := fmt.Sprintf("client %d got an answer to a read", client.ID)
 	c.TimeRecovery(goal, nil, 0, func() { c.mustRead(client, "s0") })
 }
 
@@ -72,7 +72,7 @@ func (c *Services) probeSpeed(prober *clients.Client, suspect int) {
 		if cl := c.ports[id].Load(); cl != nil && cl.operation.Load() != "" && !cl.isCutOff.Load() {
 			operation := cl.operations.Load()
 			hasEnded := func() bool { return cl.operation.Load() == "" || cl.operations.Load() > operation }
-			c.TimeRecovery(fmt.Sprintf("client %d had an answer to %v", id, cl.operation.Load()), nil, 0, func() {
+			c.TimeRecovery(fmt.Sprintf("client %d got an answer to %v", id, cl.operation.Load()), nil, 0, func() {
 				c.Until(answerTimeout, hasEnded) // The client itself reports it if no answer comes.
 			})
 		}

@@ -150,7 +150,7 @@ func (c *Services) failureOfCall(call failedCall) rules.Failure {
 		f.Causes = []string{"its Raft has committed all its entries"}
 	}
 	f.Context = []string{fmt.Sprintf(
-		"the network ended the call after %.0fs. Without this limit, the client would wait for ever",
+		"the network ended the call after %.0fs. Without this limit, the client would wait forever",
 		(call.end - call.begin).Seconds())}
 	return f
 }

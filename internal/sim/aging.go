@@ -87,7 +87,7 @@ func (m *linkMeter) take() (messages, bytes int) {
 // warn if the cluster has become much worse, and only they count as a check of [Speed].
 func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 	if s.performance.hasOtherLoad {
-		s.NoteRequest("the probe skips %q, because the operations of the schedule would distort it", Speed)
+		s.NoteRequest("the %q check was skipped, because the schedule's operations would distort it", Speed)
 		return
 	}
 	leader := s.Roles().Leader
@@ -131,8 +131,8 @@ func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 
 	s.CountGuarantee(Speed)
 	if f := s.compare(*fresh, aged); f != nil {
-		how := fmt.Sprintf("this is the best of %d tries from %.6fs on, with leader %d and follower %d, "+
-			"while the replicas %v were unavailable. The earlier measurement was made in the same way at %.6fs",
+		how := fmt.Sprintf("this is the best of %d attempts starting at %.6fs, with leader %d and follower %d, "+
+			"while replicas %v were unavailable. The earlier measurement was made in the same way at %.6fs",
 			maxMeasurements, aged.at.Seconds(), leader, suspect, absent, fresh.at.Seconds())
 		f.What = append(f.What, how)
 		s.warn(s.explainSizes(*f))

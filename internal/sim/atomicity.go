@@ -59,7 +59,7 @@ func (s *Sim) explainSlowCall(r *rules.Result) rules.Explanation {
 		}
 
 		delay := r.Delays[i]
-		cause := fmt.Sprintf("a delay fell inside this call of %s on replica %d: %v %v in %s. "+
+		cause := fmt.Sprintf("a delay occurred during this call to %s on replica %d: %v %v in %s. "+
 			"%[1]s must get all its results under one lock, or they can belong to different terms",
 			call.method, call.node, (delay.Until - delay.Since).Round(time.Millisecond), delay.Point, delay.Place)
 		return rules.Explanation{Causes: []string{cause}}

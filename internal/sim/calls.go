@@ -44,10 +44,10 @@ func (c *pendingCall) overdue() string {
 	case callTimeout:
 		obligation = "it must return immediately"
 	case stalledTimeout:
-		obligation = "it must return immediately, except for injected delays of locks"
+		obligation = "it must return immediately, except for injected lock delays"
 	}
 	return fmt.Sprintf("%s of replica %d was called at %.6fs and has not returned after %v; %s",
-		c.name, c.instance.Node, c.since.Seconds(), c.timeout, obligation)
+		c.name, c.instance.Node, c.since.Seconds(), rounded(c.timeout), obligation)
 }
 
 // Call runs f, which calls the named method of the implementation. The run fails if f panics or does not return

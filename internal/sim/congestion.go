@@ -114,7 +114,7 @@ func (s *Sim) describeLivelock(recentSince time.Duration) string {
 		}
 		if last := unused[len(unused)-1]; last > recentSince && last-unused[0] > s.dataTime() {
 			return fmt.Sprintf("replica %d received a snapshot from its leader %d times within %v, "+
-				"and none of them let it go on", n.number, len(unused), rounded(last-unused[0]))
+				"and none of them let it make progress", n.number, len(unused), rounded(last-unused[0]))
 		}
 	}
 	return ""
@@ -142,7 +142,7 @@ func (s *Sim) relieveCongestion(begin time.Duration) (drained time.Duration) {
 		rounded(s.Now()-begin)))
 	warning.What = append(warning.What, s.describeSlow(slow))
 	if election := s.triggers.lastElection(); election > recentSince {
-		warning.What = append(warning.What, fmt.Sprintf("elections went on until %.6fs", election.Seconds()))
+		warning.What = append(warning.What, fmt.Sprintf("elections continued until %.6fs", election.Seconds()))
 	}
 
 	s.warn(warning)
@@ -165,7 +165,7 @@ func (s *Sim) removeLimits() {
 
 // describeSlow describes a series of slow messages, which must not be empty.
 func (s *Sim) describeSlow(slow series) string {
-	return fmt.Sprintf("large messages were sent: %s. Its link needs %v for it",
+	return fmt.Sprintf("large messages were sent: %s. Its link needs %v to transfer it",
 		slow.describe(0), s.net.TransferTime(slow.last.Message.Size).Round(time.Millisecond))
 }
 
@@ -204,7 +204,7 @@ func (s *Sim) explainSizes(f rules.Failure) rules.Failure {
 // run can confirm the livelock, so the failure gets no verdict.
 func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 	f.Context = append(f.Context, fmt.Sprintf("the snapshot is actually small, but the network and the disks delay "+
-		"it as if it had %s. A link drops a large message that would wait more than %v behind others",
+		"it as if it were %s. A link drops a large message that would wait more than %v behind others",
 		megabytes(int(s.sizes.ballast.Load())), labrpc.MaxQueueDelay))
 	if !s.system.CanPad {
 		leaveUnconfirmed(&f, "raftcheck can only pretend that the snapshot of a service is large")
@@ -249,6 +249,6 @@ func ConfirmWithPadding(first, padded *rules.Result, isExcused bool) *rules.Resu
 // the phrase "There is no verdict, because".
 func leaveUnconfirmed(f *rules.Failure, reason string) {
 	f.External = true
-	f.What = append(f.What, "this is a bug unless your timeout for a snapshot follows its size, in which case it "+
-		"should allow ten seconds in this test. There is no verdict, because "+reason)
+	f.What = append(f.What, "this is a bug unless your snapshot timeout grows with the snapshot's size, "+
+		"in which case it should allow ten seconds in this test. There is no verdict, because "+reason)
 }

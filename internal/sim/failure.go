@@ -99,7 +99,7 @@ func (s *Sim) reportUncaught(value any) {
 func (s *Sim) reportExit(code int) {
 	breakpoint.Crashed()
 	stack := string(debug.Stack())
-	f := s.Failure(rules.NoExit, fmt.Sprintf("%s ended the process with exit code %d, by os.Exit or log.Fatal",
+	f := s.Failure(rules.NoExit, fmt.Sprintf("%s ended the process with exit code %d, by calling os.Exit or log.Fatal",
 		s.describeCaller(), code))
 	if last := s.failures.lastLine.Load(); last != nil && last.At == f.At {
 		f.Quote = last.Text

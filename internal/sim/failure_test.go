@@ -70,7 +70,7 @@ func TestExactLocksAreNamedFirst(t *testing.T) {
 			return s.Explain(s.observer.End(nil))
 		}
 		facts := strings.Join(explained(rules.CatchUpLiveness).Facts(), "|")
-		require.Regexp(t, `^what\|a mutex is held since Lock in [^|]*\|obstacle\|context$`, facts)
+		require.Regexp(t, `^what\|a mutex has been held since Lock in [^|]*\|obstacle\|context$`, facts)
 		require.Len(t, explained(rules.ContractStuck).Causes, 2)
 		require.Equal(t, []string{"obstacle"}, explained(rules.CommitQuorum).Causes)
 		mu.Unlock()

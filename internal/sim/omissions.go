@@ -66,7 +66,7 @@ func (s *Sim) limitMessages() {
 
 func (s *Sim) omitRest() {
 	if !s.HasEnded() {
-		s.Report(s.Failure(rules.Expectation, "the rest of the run is left out"))
+		s.Report(s.Failure(rules.Expectation, "the rest of the run is skipped"))
 	}
 }
 

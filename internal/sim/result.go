@@ -20,8 +20,8 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	if f != nil {
 		s.lifecycle.ended.CompareAndSwap(0, int64(f.At))
 	} else if hasLeaked && !s.config.Implementation.MayLeak {
-		what := fmt.Sprintf("%d goroutine(s) are still running %v after all replicas were killed, %s",
-			outcome.Left, s.killGrace(), strings.Join(outcome.Facts, "; "))
+		what := fmt.Sprintf("%s still running %v after all replicas were killed, %s",
+			bubble.DescribeCount(outcome.Left), rounded(s.killGrace()), strings.Join(outcome.Facts, "; "))
 		f = &rules.Failure{
 			Property: rules.ContractLeak, At: outcome.At, What: []string{what},
 			Places: outcome.Places, Leaks: outcome.LeftIn, Detail: outcome.Goroutines,
@@ -49,7 +49,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	if why := s.evidence.notReached.Load(); why != nil {
 		r.NotReached = *why
 	} else if len(r.Combinations) > 0 && !slices.ContainsFunc(r.Combinations, rules.Combination.IsReached) {
-		r.NotReached = "no round reached all of its factors"
+		r.NotReached = "no round reached its target state"
 	}
 
 	r.History = s.system.History()
@@ -62,8 +62,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 // busyLoopHints returns a hint for each busy loop that the runtime has noticed since the previous call.
 func busyLoopHints() (all []string) {
 	for _, place := range bubble.Loops() {
-		all = append(all, place+" loops without a pause and uses a whole processor. "+
-			"Sleep there, or wait on a sync.Cond")
+		all = append(all, place+" is a busy loop that uses a whole CPU core. Sleep there, or wait on a sync.Cond")
 	}
 	return all
 }

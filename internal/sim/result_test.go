@@ -60,7 +60,7 @@ func TestLostState(t *testing.T) {
 	r := resultWith(t, saveNothing, rules.Rules()...)
 	require.NotNil(t, r.Failure)
 	require.Equal(t, string(rules.PersistBeforeReply), r.Failure.Bug)
-	require.Regexp(t, `replica \d crashed at \d.*s, after a message that it had not persisted: `+
-		`replica \d votes for replica \d in term 1, but has persisted nothing since it started`,
+	require.Regexp(t, `replica \d crashed at \d.*s, after sending a message that depended on unpersisted state: `+
+		`replica \d votes for replica \d in term 1, but has persisted nothing since it first started`,
 		strings.Join(r.Failure.Facts(), "\n"))
 }

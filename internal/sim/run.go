@@ -110,7 +110,7 @@ func (s *Sim) runInBubble(scenario func()) {
 		s.awaitAnswers()
 	}, timeout, s.lifecycle.stopped)
 	if !ended {
-		s.Report(s.Failure(rules.Harness, fmt.Sprintf("the scenario has not ended after %v", timeout)))
+		s.Report(s.Failure(rules.Harness, fmt.Sprintf("the scenario did not finish within %v", timeout)))
 	}
 	if s.IsStopping() {
 		// Leave the instant of the failure. Otherwise the Go scheduler would decide which nodes act before they die.
@@ -174,7 +174,7 @@ func (s *Sim) shutdown() {
 func (s *Sim) CheckMessages() {
 	if messages, _ := s.Traffic(); messages == 0 {
 		f := s.Failure(rules.SharedState,
-			"the nodes have sent no message in the whole run, so they cannot have elected a leader or copied a command")
+			"the nodes sent no messages in the whole run, so they cannot have elected a leader or replicated a command")
 		f.Causes = []string{rules.SharedMemory}
 		s.FailWith(f)
 	}

@@ -112,7 +112,7 @@ func TestInvalidScenarios(t *testing.T) {
 		idleFails(t, rules.Harness, func(c *Sim) { c.Crash(2); c.MustBeUp(2, "Term") }))
 	require.Contains(t, idleFails(t, rules.Harness, func(c *Sim) {
 		<-make(chan int)
-	}), "the scenario has not ended after 1h0m0s")
+	}), "the scenario did not finish within 1h0m0s")
 }
 
 func TestNemesis(t *testing.T) {

@@ -51,15 +51,15 @@ const slowTransfer = 20 * time.Millisecond
 // SetBandwidths sets the bandwidth of all links and disks, in bytes per second. 0 selects the default, which is a
 // gigabit per second for links and unlimited for disks.
 func (s *Sim) SetBandwidths(link, disk int) {
-	s.Require(s.config.Demands(LimitedBandwidth), "the run needs slow links or disks, which this test leaves out")
+	s.Require(s.config.Demands(LimitedBandwidth), "the run needs slow links or disks, which this test disables")
 	s.Step()
 	s.sizes.isLimited.Store(true)
 	if link > 0 {
-		s.Note("each link carries %s in a second", megabytes(link))
+		s.Note("each link carries %s per second", megabytes(link))
 		s.net.SetBandwidth(link)
 	}
 	if disk > 0 {
-		s.Note("each disk writes %s in a second", megabytes(disk))
+		s.Note("each disk writes %s per second", megabytes(disk))
 		s.sizes.disk.Store(int64(disk))
 	}
 
@@ -242,6 +242,6 @@ func (r series) describe(after time.Duration) string {
 		return ""
 	}
 	m := r.last.Message
-	return fmt.Sprintf("%d since the last fault or repair. The last one is %s of %s from %d to %d",
+	return fmt.Sprintf("%d since the last fault was injected or healed. The last one is %s of %s from %d to %d",
 		r.count, m.Method, megabytes(m.Size), r.last.From, r.last.To)
 }

@@ -48,7 +48,7 @@ func (s *Sim) TimeRecovery(goal string, absent []int, allowed time.Duration, wai
 
 	facts := []string{
 		fmt.Sprintf("after the faults, it took %v until %s", rounded(s.Now()-begin), goal),
-		fmt.Sprintf("for %v from %.6fs on, raftcheck saw no election, and no replica that caught up; want at most %v",
+		fmt.Sprintf("for %v starting at %.6fs, raftcheck saw no election and no replica catching up; want at most %v",
 			rounded(w.longestGap()), w.gapStart.Seconds(), rounded(limit)),
 	}
 	if electionsAreHidden {
@@ -60,12 +60,4 @@ func (s *Sim) TimeRecovery(goal string, absent []int, allowed time.Duration, wai
 	}
 
 	s.WarnSlow(facts)
-}
-
-// rounded rounds a duration for use in a report.
-func rounded(d time.Duration) time.Duration {
-	if d < 10*time.Millisecond {
-		return d.Round(10 * time.Microsecond)
-	}
-	return d.Round(time.Millisecond)
 }

@@ -24,7 +24,7 @@ func (s *Sim) HoldAll() {
 // HoldOnly narrows [Sim.HoldAll] to the messages between one node and its peers. Messages that are held stay held.
 func (s *Sim) HoldOnly(node int) {
 	s.Step()
-	s.Note("the network now holds back only the messages from and to %d", node)
+	s.Note("the network now holds back only the messages to and from %d", node)
 	s.setGate(func(from, to int, _ *trace.Message) bool {
 		return (from == node) != (to == node) && max(from, to) < s.Size()
 	}, Keep)

@@ -365,7 +365,7 @@ func (s *Sim) Await(on []Trigger, timeout time.Duration, onElection func(trigger
 
 	s.triggers.assignRoles(first)
 	if found {
-		s.Note("cue: replica %d %s", s.Roles().Actor, first.trigger)
+		s.Note("trigger: replica %d %s", s.Roles().Actor, first.trigger)
 	}
 }
 
@@ -410,7 +410,7 @@ func (s *Sim) AwaitMatch(on []Trigger, timeout time.Duration, matches func(actor
 	f, found := s.awaitFiring(on, timeout, func(f firing) bool { return matches(f.actor, f.peer) })
 	if found {
 		s.triggers.assignRoles(f)
-		s.Note("cue: replica %d %s", f.actor, f.trigger)
+		s.Note("trigger: replica %d %s", f.actor, f.trigger)
 	}
 	return found
 }

@@ -34,7 +34,7 @@ func (r trial) run(t *testing.T) (failure *finding) {
 		select {
 		case failure = <-result:
 		case <-deadline.C:
-			failure = found("a call of the state machine does not return within %v", timeout)
+			failure = found("a call to the state machine did not return within %v", timeout)
 		}
 	})
 	return failure
@@ -53,7 +53,7 @@ func sleepUnless(isLate *atomic.Bool) {
 // checkAndClose sends one result, also if a machine panics.
 func (r trial) checkAndClose(result chan<- *finding, beDown func()) {
 	var machines []Machine
-	failure := found("the state machine ends its goroutine, for example by t.Fatal")
+	failure := found("the state machine exits its goroutine, for example by calling t.Fatal")
 	defer func() {
 		if value := recover(); value != nil {
 			failure = &finding{what: "the state machine panics", values: ": " + short(value)}

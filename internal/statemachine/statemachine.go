@@ -58,8 +58,8 @@ func find(t *testing.T, start func() Machine, command func(*rand.Rand) []byte) s
 		}
 	}
 	if !hasChanged {
-		return "no command has changed the state, so nothing was tested. " +
-			"Check that the commands are valid, and that the function for the state returns all of it"
+		return "no command changed the state, so nothing was tested. Check that the commands are valid, " +
+			"and that the state function returns the whole state"
 	}
 	return ""
 }
@@ -126,7 +126,7 @@ func found(format string, args ...any) *finding { return &finding{what: fmt.Spri
 
 // diverge is differ for two replicas that applied the same commands.
 func diverge(what string, got, want any) *finding {
-	f := differ(what+". They must not depend on the time, random numbers or the order of a map", got, want)
+	f := differ(what+". They must not depend on the time, random numbers or map iteration order", got, want)
 	f.isRandom = true
 	return f
 }
@@ -168,14 +168,14 @@ func (r trial) check(start func() Machine, beDown func()) (failure *finding) {
 			return found("Restore fails on %s: %v", who, err)
 		}
 		if !equal(m.State(), then.State()) {
-			return differ("after Restore, "+who+" has another state", m.State(), then.State())
+			return differ("after Restore, "+who+" has a different state", m.State(), then.State())
 		}
 		return nil
 	}
 	fresh := start()
 	if failure := restore(fresh, "a new replica"); failure != nil {
 		if r.snapshot < len(r.log) && equal(fresh.State(), first.State()) {
-			return differ("the snapshot has changes by later commands, which were applied before it was written",
+			return differ("the snapshot contains changes from later commands, which were applied before it was written",
 				fresh.State(), then.State())
 		}
 		return failure
@@ -189,11 +189,11 @@ func (r trial) check(start func() Machine, beDown func()) (failure *finding) {
 		return failure
 	}
 	if again := apply(fresh, r.snapshot, r.log); !equal(again, answers[r.snapshot:]) {
-		return differ("after Restore, a replica answers later commands differently. The snapshot lacks something",
+		return differ("after Restore, a replica answers later commands differently. The snapshot is incomplete",
 			again, answers[r.snapshot:])
 	}
 	if !equal(fresh.State(), first.State()) {
-		return differ("after Restore and later commands, a replica has another state. The snapshot lacks something",
+		return differ("after Restore and later commands, a replica has a different state. The snapshot is incomplete",
 			fresh.State(), first.State())
 	}
 	return nil
@@ -218,7 +218,7 @@ func (r trial) checkBatches(m, single Machine, want []any) *finding {
 		answers = append(answers, got...)
 	}
 	if !equal(m.State(), single.State()) {
-		return differ("after ApplyBatch, a replica has another state than after Apply", m.State(), single.State())
+		return differ("after ApplyBatch, a replica has a different state than after Apply", m.State(), single.State())
 	}
 	if !equal(answers, want) {
 		return differ("ApplyBatch answers a command differently from Apply", answers, want)
@@ -239,8 +239,8 @@ func (r trial) checkErrors(m, full Machine, snapshot []byte, restore func(m Mach
 		return found("Snapshot fails: %v", err)
 	}
 	if disk := (&failingWriter{left: good}); write(disk) == nil && disk.failed {
-		return found("the disk failed after %d bytes of the snapshot, but writing it returns no error. "+
-			"So the Raft uses it", good)
+		return found("the disk failed after %d bytes of the snapshot, but writing it returns no error, "+
+			"so the Raft would use it", good)
 	}
 	err = m.Restore(io.MultiReader(bytes.NewReader(snapshot[:good]), failingReader{}))
 	if err == nil && !equal(m.State(), full.State()) {

@@ -120,9 +120,10 @@ func TestFlaws(t *testing.T) {
 		{flaws{time: true}, "two replicas that applied the same commands have different states"},
 		{flaws{random: true}, "two replicas that applied the same commands have different states"},
 		{flaws{order: true}, "two replicas answer the same command differently"},
-		{flaws{late: true}, "the snapshot has changes by later commands, which were applied before it was written"},
-		{flaws{adds: true}, "after Restore, a replica that is behind has another state"},
-		{flaws{forgets: true}, "after Restore and later commands, a replica has another state"},
+		{flaws{late: true}, "the snapshot contains changes from later commands, " +
+			"which were applied before it was written"},
+		{flaws{adds: true}, "after Restore, a replica that is behind has a different state"},
+		{flaws{forgets: true}, "after Restore and later commands, a replica has a different state"},
 		{flaws{lacksLast: true}, "after Restore, a replica answers later commands differently"},
 		{flaws{ignoresWrite: true}, "but writing it returns no error"},
 		{flaws{ignoresRead: true}, "but Restore returns no error"},
@@ -159,13 +160,13 @@ func TestBatches(t *testing.T) {
 		return find(t, func() Machine { return batcher{start(flaws{})(), most} }, randomCommand)
 	}
 	require.Empty(t, applying(maxCommands))
-	require.Contains(t, applying(0), "after ApplyBatch, a replica has another state")
+	require.Contains(t, applying(0), "after ApplyBatch, a replica has a different state")
 	require.Contains(t, applying(5), "ApplyBatch")
 }
 
 func TestCommandsWithoutEffect(t *testing.T) {
 	failure := find(t, start(flaws{}), func(*rand.Rand) []byte { return []byte("delete a") })
-	require.Contains(t, failure, "no command has changed the state")
+	require.Contains(t, failure, "no command changed the state")
 }
 
 func TestGoroutineThatStays(t *testing.T) {
@@ -194,7 +195,7 @@ func TestTicker(t *testing.T) {
 }
 
 func TestCallThatWaits(t *testing.T) {
-	const want = "does not return within"
+	const want = "did not return within"
 	require.Contains(t, find(t, func() Machine { return blocked{start(flaws{})()} }, randomCommand), want)
 	require.Contains(t, find(t, func() Machine { return ticking(blocked{start(flaws{})()}) }, randomCommand), want)
 }

@@ -42,7 +42,8 @@ func (c cause) explain(f *failure, writeName string) []string {
 	case faultyCall:
 		return []string{fmt.Sprintf("the store does not handle this: %s at %s", c.fault, call)}
 	case lateChange:
-		return []string{"too late: " + call + "; " + writeName + " returns before this change, and Close makes it"}
+		return []string{"too late: " + call + "; " + writeName + " returns before this change, " +
+			"which only happens in Close"}
 	case harmfulChange:
 		return []string{"harmful: " + call + "; the store survives a crash before this change, but not after it"}
 	}
@@ -51,10 +52,10 @@ func (c cause) explain(f *failure, writeName string) []string {
 	isPartial := c.isTorn && c.Op.Kind == disk.Write && c.Rule == disk.NeedsFileSync
 	switch {
 	case c.Killed && f.Property == rules.Durability:
-		lines = append(lines, "a Raft acknowledges what it finds after a restart, so open must sync it. "+
+		lines = append(lines, "a Raft acknowledges what it finds after a restart, so open must fsync it. "+
 			"Other users of a store may not need that")
 	case isPartial && !c.Killed && f.Property != rules.Durability:
-		lines = append(lines, "the store does not notice that a power loss has interrupted "+writeName)
+		lines = append(lines, "the store does not notice that a power loss interrupted "+writeName)
 	}
 	return lines
 }

@@ -32,7 +32,7 @@ func testCause(t *testing.T) {
 
 	buffers := func(*os.File, []byte, int64) error { return nil }
 	f = failing(t, oneFile{write: buffers, sync: noSync}.system(), "PowerLoss").Failure
-	assert.Equal(t, []string{"the store has acknowledged its last change without writing to a file"}, f.Causes)
+	assert.Equal(t, []string{"the store acknowledged its last change without writing to a file"}, f.Causes)
 }
 
 // testLateChange has a store that writes its records only in Close, between two writes to a log for people.
@@ -97,7 +97,7 @@ func testErrorAsCause(t *testing.T) {
 	})
 	f = failing(t, s, "WriteErrors").Failure
 	assert.NotContains(t, f.String(), "write error")
-	assert.Regexp(t, `harmful: the change of data/log from \d+ to 0 bytes \(by .*, cause_test.go`, f.String())
+	assert.Regexp(t, `harmful: the resize of data/log from \d+ to 0 bytes \(by .*, cause_test.go`, f.String())
 }
 
 // testKillThenPowerLoss has a store that no longer opens. That harms each user, and not only a Raft.
@@ -124,7 +124,7 @@ func testKillThenPowerLoss(t *testing.T) {
 			f := shrunk.explained(causes)
 			assert.Equal(t, rules.StoreError, f.Property)
 			require.Len(t, f.Causes, 1)
-			assert.Contains(t, f.Causes[0], "the process ended before a sync")
+			assert.Contains(t, f.Causes[0], "the process ended before an fsync")
 			return
 		}
 	}

@@ -48,17 +48,17 @@ func wrongContent(m mismatch, isAfterOpen bool) *failure {
 func unseen(text string) *failure {
 	return &failure{Failure: rules.Failure{
 		Property: rules.UnseenWrite, What: []string{text},
-		Causes: []string{"a store must keep all its data in the directory that open gets, and write it with Go code"},
+		Causes: []string{"a store must keep all its data in the directory passed to open, and write it with Go code"},
 	}}
 }
 
 func unseenFile(file string) *failure {
 	if path.IsAbs(file) {
-		return unseen("the store reads " + file + ", which an earlier process has written outside of its directory")
+		return unseen("the store reads " + file + ", which an earlier process wrote outside its directory")
 	}
 
 	f := unseen("raftcheck cannot see how " + file + " was written")
-	f.Causes = []string{"raftcheck does not see code in C, other processes, io_uring, and files without a name"}
+	f.Causes = []string{"raftcheck cannot observe C code, other processes, io_uring or unnamed files"}
 	return f
 }
 
@@ -137,7 +137,7 @@ func (r *run) explained(causes []cause) *rules.Failure {
 				f.Places = append(f.Places, place(frame))
 			}
 		}
-		f.Detail += "\nThe stack of the system call in the cause:\n"
+		f.Detail += "\nStack trace of the syscall that caused the failure:\n"
 		for frame := range stack.Frames() {
 			f.Detail += fmt.Sprintf("%s\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
 		}

@@ -127,11 +127,11 @@ func (o *kvOracle) check(content any) mismatch {
 		case len(got) > 0 && !slices.ContainsFunc(o.values[key], isGot):
 			return wrong(invented, "%s has a value of %d bytes that was never set", keyName(key), len(got))
 		case len(want) == 0:
-			return wrong(lost, "%s was deleted, but is back", keyName(key))
+			return wrong(lost, "%s was deleted, but reappeared", keyName(key))
 		case len(got) == 0:
 			return wrong(lost, "%s is missing: its value of %d bytes is lost", keyName(key), len(want))
 		default:
-			return wrong(lost, "%s has an old value: that of %d bytes is lost", keyName(key), len(want))
+			return wrong(lost, "%s has an old value: the newer value of %d bytes is lost", keyName(key), len(want))
 		}
 	}
 	return mismatch{}

@@ -123,7 +123,7 @@ func (o *logOracle) indexOf(data []byte, from int) int {
 // unexpected describes a record that was found after the given number of records, where it does not belong.
 func (o *logOracle) unexpected(data []byte, after int) mismatch {
 	if i := o.indexOf(data, 0); i >= 0 && len(data) > 0 {
-		return wrong(resurrected, "record %d comes again after record %d", i+1, after)
+		return wrong(resurrected, "record %d appears again after record %d", i+1, after)
 	}
 	return wrong(invented, "record %d has %d bytes that were never appended there", after+1, len(data))
 }

@@ -104,26 +104,27 @@ type profile struct {
 
 var profiles = []profile{
 	{name: "PowerLoss", steps: 200, faults: []fault{powerLoss},
-		claim: "a store keeps what it has acknowledged, if the power fails at any system call"},
+		claim: "a store keeps what it has acknowledged, even if the power fails at any syscall"},
 	{name: "FirstStart", steps: 40, faults: []fault{powerLoss}, startsEmpty: true,
-		claim: "a store works if the power has failed while it created its files"},
+		claim: "a store recovers from a power loss while it creates its files"},
 	{name: "LongLife", steps: 1000, faults: []fault{powerLoss}, isLong: true, closes: true,
-		claim: "a store also keeps its data in what it does rarely, such as after hundreds of calls or hours"},
+		claim: "a store keeps its data during rare operations, " +
+			"such as those that happen after hundreds of calls or several hours"},
 	{name: "Close", steps: 160, faults: []fault{powerLoss, powerLoss, powerLoss, kill}, closes: true,
 		claim: "a store keeps its data if it is closed, and if the power fails during or after Close"},
 	{name: "Kill", steps: 120, faults: []fault{kill, kill, powerLoss, hang},
-		claim: "after a kill and a further write, a power loss does not take what the store has recovered"},
+		claim: "after a kill and another write, a power loss does not destroy what the store has recovered"},
 	{name: "WriteErrors", steps: 120, faults: []fault{writeError},
-		claim: "a store does not acknowledge data whose write, sync or close has failed"},
+		claim: "a store does not acknowledge data whose write, fsync or close has failed"},
 	{name: "ReadErrors", steps: 50, faults: []fault{readError},
-		claim: "a store does not take an error of a read for the end of its data"},
+		claim: "a store does not mistake a read error for the end of its data"},
 	{name: "FullDisk", steps: 80, faults: []fault{fullDisk},
 		claim: "a store keeps its data if the disk is full, and continues or restarts when it has room"},
 }
 
 // syncAtOpen is the scenario of [SyncsAtOpen].
 var syncAtOpen = profile{name: "SyncAtOpen", steps: 80, faults: []fault{kill, powerLoss}, losesPowerAfterKill: true,
-	claim: "after a kill, a store returns only data that a power loss can no longer take"}
+	claim: "after a kill, a store returns only data that will survive a power loss"}
 
 // plan returns the steps for a seed. They come in phases: some ordinary steps, and then one that ends the process.
 func (l profile) plan(seed uint64) (steps []step) {

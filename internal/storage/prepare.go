@@ -75,7 +75,8 @@ func prepare(t *testing.T) bool {
 
 var (
 	noTest    = regexp.MustCompile(`\[no test files\]|no tests to run`)
-	errNoTest = errors.New("the second build lacks the test; to build only once, run: raftcheck exact -- go test")
+	errNoTest = errors.New("the second build does not contain the test; to build only once, run: " +
+		"raftcheck exact -- go test")
 )
 
 // secondArgs returns the arguments of the go command that runs a test again, for the flags of the first binary.

@@ -27,7 +27,7 @@ func (s setup) result() *rules.Result {
 	switch {
 	case r.failure == nil:
 		if len(r.errors) == 0 && !slices.ContainsFunc(s.profile.faults, fault.isCrash) {
-			result.NotReached = fmt.Sprintf("the store made no system call that a %s can hit", s.profile.faults[0])
+			result.NotReached = fmt.Sprintf("the store made no syscall that a %s can affect", s.profile.faults[0])
 		}
 	case result.Abandoned || r.failure.Property.Class() == rules.NoVerdict:
 		result.Failure = r.explained(nil)
@@ -44,7 +44,7 @@ func (s setup) result() *rules.Result {
 func (r *run) archive() ([]byte, error) {
 	before := r.play(r.steps[:r.process.firstStep])
 	if before.outcome.Abandoned() {
-		return nil, errors.New("the run does not repeat")
+		return nil, errors.New("the run is not reproducible")
 	}
 
 	size := int64(0)
@@ -53,7 +53,7 @@ func (r *run) archive() ([]byte, error) {
 	}
 
 	if size > maxArchive {
-		return nil, fmt.Errorf("the files have %d MiB, and the limit is %d MiB", size>>20, maxArchive>>20)
+		return nil, fmt.Errorf("the files take up %d MiB, and the limit is %d MiB", size>>20, maxArchive>>20)
 	}
 
 	var b bytes.Buffer

@@ -232,7 +232,7 @@ func (r *run) start() {
 	if r.checkResult(p, "open", err) && r.read(p, afterOpen) {
 		r.placer.endPhase()
 		if p.followsAckWithoutIO {
-			r.fail(unseen("the store has acknowledged data without changing a file in its directory, " +
+			r.fail(unseen("the store acknowledged data without changing a file in its directory, " +
 				"but it has this data after a restart"))
 		}
 	}
@@ -319,11 +319,11 @@ func (r *run) read(p *process, isFirst bool) bool {
 	case m.damage == 0:
 		return true
 	case isFirst && r.isNew:
-		r.fail(unseen("the directory of the store is empty, but " + m.text))
+		r.fail(unseen("the store's directory is empty, but " + m.text))
 	default:
 		f := wrongContent(m, isFirst)
 		if p.followsAckWithoutIO && f.Property == rules.Durability {
-			f.Causes = []string{"the store has acknowledged its last change without writing to a file"}
+			f.Causes = []string{"the store acknowledged its last change without writing to a file"}
 		}
 		r.fail(f)
 	}

@@ -114,8 +114,8 @@ func TestManySeeds(t *testing.T) {
 func testWrong(t *testing.T) {
 	const (
 		content = `lost: \d+ of \d+ unsynced bytes of data/`
-		torn    = "the store does not notice that a power loss has interrupted Save"
-		renamed = content + `\d+-all \(by .*writeAll, logs_test.go:\d+\); the file was renamed before a sync`
+		torn    = "the store does not notice that a power loss interrupted Save"
+		renamed = content + `\d+-all \(by .*writeAll, logs_test.go:\d+\); the file was renamed before an fsync`
 	)
 	for _, c := range []struct {
 		open     any
@@ -125,28 +125,30 @@ func testWrong(t *testing.T) {
 		want     string
 	}{
 		{openAppending, "no sync", "PowerLoss", rules.Durability,
-			content + `log \(by .*write, stores_test.go:\d+\); only a sync of the file keeps them`},
+			content + `log \(by .*write, stores_test.go:\d+\); only an fsync of the file makes them durable`},
 		{openReplacing, "rename first", "PowerLoss", rules.StoreError,
-			content + `\w+ \(by .*replace, stores_test.go:\d+\); the file was renamed before a sync`},
+			content + `\w+ \(by .*replace, stores_test.go:\d+\); the file was renamed before an fsync`},
 		{openReplacing, "directory not synced", "PowerLoss", rules.Durability,
-			`lost: the rename of data/new to data/state \(by .*replace, .*; only a sync of its directory keeps it`},
+			`lost: the rename of data/new to data/state \(by .*replace, .*; ` +
+				`only an fsync of its directory makes it durable`},
 		{openAppending, "checksum ignored", "PowerLoss", "", torn},
 		{openAppending, "length trusted", "PowerLoss", rules.NoPanic, "(?s)slice bounds out of range.*" + torn},
 		{openUndoing, "truncation not synced", "PowerLoss", rules.Durability,
-			`lost: the change of data/undo from \d+ to 0 bytes \(by .*finish, .*; only a sync of data/undo keeps it`},
+			`lost: the resize of data/undo from \d+ to 0 bytes \(by .*finish, .*; ` +
+				`only an fsync of data/undo makes it durable`},
 		{openReplacing, "log cut first", "PowerLoss", rules.Durability,
-			`the store removed entry \d+ before it had a durable snapshot with it`},
+			`the store removed entry \d+ before it had a durable snapshot containing it`},
 		{openAppending, "error ignored", "WriteErrors", rules.Durability,
-			`a sync \(by .*write, stores_test.go:\d+\) failed, and later ones do not write them again`},
-		{openAppending, "old entries stay", "LongLife", rules.StoreIntegrity, `was removed, but is back`},
+			`an fsync \(by .*write, stores_test.go:\d+\) failed, and later ones do not write them again`},
+		{openAppending, "old entries stay", "LongLife", rules.StoreIntegrity, `was removed, but reappeared`},
 		{openAppending, "empty entries dropped", "PowerLoss", "", `(?s)entry \d+ is lost.*with \[.*\b0\b`},
 		{openAppending, "commit empties the log", "PowerLoss", "", `Save term \d+, vote for \d, commit index`},
 		{openSegments, "Close deletes all", "Close", rules.Durability,
 			`(?s)record 1 .* is lost\s+harmful: the removal of data/0\S+ \(by .*close, .*\n +Close\n`},
 		{openSegments, "index trusted", "Close", rules.Durability, `(?s)is lost.*\n +Close\n`},
 		{openSegments, "no sync at open", "Kill", rules.RecoveredData,
-			"the process ended before a sync, and the next process did not sync what it found"},
-		{openSegments, "no sync at open", "SyncAtOpen", rules.RecoveredData, "so open must sync it"},
+			"the process ended before an fsync, and the next process did not fsync what it found"},
+		{openSegments, "no sync at open", "SyncAtOpen", rules.RecoveredData, "so open must fsync it"},
 		{openSegments, "each 50th compacts", "LongLife", rules.Durability, renamed},
 		{openSegments, "10s", "LongLife", rules.Durability, renamed},
 		{openSegments, "1h", "LongLife", rules.Durability, renamed},
@@ -155,7 +157,7 @@ func testWrong(t *testing.T) {
 			`does not handle this: read error at the read of data/\d+\S* \(by .*load, logs_test.go`},
 		{openSegments, "error of close ignored", "WriteErrors", rules.Durability, `a close \(by .*writeAll, .* failed`},
 		{openFiles, "removal not synced", "PowerLoss", rules.Durability,
-			`(?s)key\d+ was deleted, but is back.*lost: the removal of data/key`},
+			`(?s)key\d+ was deleted, but reappeared.*lost: the removal of data/key`},
 	} {
 		t.Run(c.bug, func(t *testing.T) {
 			var s system
@@ -186,11 +188,11 @@ func testUnseen(t *testing.T) {
 		"raftcheck cannot see how data/lock was written": oneFile{open: func(dir string) (*os.File, error) {
 			return errorOr(exec.Command("touch", dir+"/lock").Run(), dir)
 		}}.system(),
-		"/log, which an earlier process has written outside of its directory": oneFile{
+		"/log, which an earlier process wrote outside its directory": oneFile{
 			open: func(string) (*os.File, error) { return openWith(0)(elsewhere) },
 			sync: noSync,
 		}.system(),
-		"has acknowledged data without changing a file in its directory": logSystem(func(string) (Log, error) {
+		"acknowledged data without changing a file in its directory": logSystem(func(string) (Log, error) {
 			add := func(record []byte) error { kept = append(kept, record); return nil }
 			return Log{Append: add, Read: reading(&kept), Close: func() error { return nil }}, nil
 		}),

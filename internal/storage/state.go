@@ -194,7 +194,7 @@ func (o *stateOracle) checkEntries(found State) ([]Entry, mismatch) {
 		case before.has(e), after.has(e):
 			continue
 		case slices.ContainsFunc(o.given[e.Index], isSame):
-			return nil, wrong(resurrected, "entry %d of term %d was removed, but is back", e.Index, e.Term)
+			return nil, wrong(resurrected, "entry %d of term %d was removed, but reappeared", e.Index, e.Term)
 		default:
 			return nil, wrong(invented, "entry %d of term %d with %d bytes was never stored",
 				e.Index, e.Term, len(e.Data))
@@ -207,7 +207,7 @@ func (o *stateOracle) checkEntries(found State) ([]Entry, mismatch) {
 		case i > 0 && e.Index <= found.Entries[i-1].Index:
 			return nil, wrong(invented, "entry %d follows entry %d", e.Index, found.Entries[i-1].Index)
 		case e.Index > last+1 && !after.has(e):
-			return nil, wrong(resurrected, "entry %d was removed, but is back after entry %d", e.Index, last)
+			return nil, wrong(resurrected, "entry %d was removed, but reappeared after entry %d", e.Index, last)
 		case e.Index > last+1:
 			return nil, o.missing(last + 1)
 		}
@@ -230,7 +230,7 @@ func (o *stateOracle) checkEntries(found State) ([]Entry, mismatch) {
 
 func (o *stateOracle) missing(index uint64) mismatch {
 	if index <= o.after.Snapshot.Index {
-		return wrong(removedEarly, "the store removed entry %d before it had a durable snapshot with it", index)
+		return wrong(removedEarly, "the store removed entry %d before it had a durable snapshot containing it", index)
 	}
 	return wrong(lost, "entry %d is lost", index)
 }

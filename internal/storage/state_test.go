@@ -32,13 +32,13 @@ func TestEntriesAfterAReplacement(t *testing.T) {
 	}{
 		{changed, true, ""},
 		{changed[:4], true, "entry 5 is lost"},
-		{append(changed[:5:5], old[6]), true, "entry 7 of term 1 was removed, but is back"},
+		{append(changed[:5:5], old[6]), true, "entry 7 of term 1 was removed, but reappeared"},
 		{append(changed[:5:5], Entry{Index: 6, Term: 3}), true, "entry 6 of term 3 with 0 bytes was never stored"},
 		{old, false, ""},
 		{old[:3], false, ""},
 		{changed[:4], false, ""},
 		{old[:2], false, "entry 3 is lost"},
-		{append(changed[:5:5], old[6]), false, "entry 7 was removed, but is back after entry 5"},
+		{append(changed[:5:5], old[6]), false, "entry 7 was removed, but reappeared after entry 5"},
 		{append(changed[:5:5], old[5]), false, "the log has new entries, and also some of those that they replace"},
 	} {
 		o := &stateOracle{before: State{Entries: old}, after: State{Entries: changed}, given: map[uint64][]Entry{}}
@@ -72,8 +72,8 @@ func TestRecordsAfterARetry(t *testing.T) {
 		"ab": "", "abb": "", "abc": "", "abbc": "",
 		"a":    "record 2 of 1 bytes is lost",
 		"ac":   "record 2 of 1 bytes is lost",
-		"aab":  "record 1 comes again after record 1",
-		"abbb": "record 2 comes again after record 2",
+		"aab":  "record 1 appears again after record 1",
+		"abbb": "record 2 appears again after record 2",
 		"abx":  "record 3 has 1 bytes that were never appended there",
 	} {
 		o := &logOracle{records: []record{{[]byte("a"), 1, 1}, {[]byte("b"), 1, 2}, {[]byte("c"), 0, 1}}}

@@ -9,7 +9,7 @@ import (
 func basicAgree(c *cluster.Cluster) {
 	c.CheckOneLeader()
 	for replica := range c.Size() {
-		c.Check(c.Applied(replica) == 0, "replica %d applied index %d before the first call of Start",
+		c.Check(c.Applied(replica) == 0, "replica %d applied index %d before the first call to Start",
 			replica, c.Applied(replica))
 	}
 	last := 0

@@ -31,7 +31,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "FollowerFailure",
-			Claim:    "Two of three replicas commit commands. A leader alone does not.",
+			Claim:    "Two of three replicas commit commands. A leader alone cannot.",
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
@@ -148,7 +148,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "Figure8Overwritten",
-			Claim: "An entry from an earlier term is not committed only because a majority has stored it. " +
+			Claim: "An entry from an earlier term is not committed merely because a majority has stored it. " +
 				"It may still be overwritten.",
 			Paper:    "§5.4.2, Figure 8 (a) to (d)",
 			Replicas: 5,
@@ -195,8 +195,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LongAbsence",
-			Claim: "Four of nine replicas are away for more than a minute, and the old leader has many commands that " +
-				"are lost. All follow when they return, and the old leader can lead again.",
+			Claim: "Four of nine replicas are unavailable for over a minute, and the old leader has many uncommitted " +
+				"commands. All four catch up when they return, and the old leader can be elected again.",
 			Paper:    "§5.3",
 			Replicas: 9,
 			Run:      longAbsence,

@@ -52,7 +52,7 @@ func bridge(c *cluster.Cluster) {
 					"lost its quorum",
 				6*c.ElectionTimeout(), term, leader)
 			c.CheckStepsDown(leader, term,
-				"the others elected a leader in a later term; it receives the messages of replica %d",
+				"the others elected a leader in a later term; it receives messages from replica %d",
 				c.NextAfter(leader, 1))
 		}
 
@@ -107,7 +107,7 @@ func staleHeartbeats(c *cluster.Cluster) {
 		if c.IsElectionsOnly() { // Other scenarios test this with commands.
 			follower := c.Others(stale, newer, c.CheckLeaderAfter(term, rest...))[0]
 			c.HealLink(follower, stale)
-			c.CheckStepsDown(stale, first, "it began to receive the replies of replica %d", follower)
+			c.CheckStepsDown(stale, first, "it began to receive replies from replica %d", follower)
 		}
 		c.Heal()
 	}
@@ -145,7 +145,7 @@ func votesOfTwoTerms(c *cluster.Cluster) {
 		c.CheckOneLeader()
 	}
 	c.Require(votes.hasReached(votesInTwoTerms, seemsReached),
-		"no candidate received the votes of different replicas in two terms")
+		"no candidate received votes from different replicas in two terms")
 }
 
 // isolatedReplicaReturns disconnects a follower for half a minute. With PreVote its term
@@ -187,7 +187,7 @@ func initialElection(c *cluster.Cluster) {
 		c.Sleep(idle)
 		return c.IsLeader(leader) && c.Term(leader) == term && c.CheckTerms() == term
 	})
-	c.CheckProgress(stays, "without faults, no leader stays for %v; the last one was replica %d in term %d",
+	c.CheckProgress(stays, "without faults, no leader lasts for %v; the last one was replica %d in term %d",
 		idle, leader, term)
 }
 

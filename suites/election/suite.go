@@ -14,7 +14,7 @@ var Suite = scenario.Suite{
 	Scenarios: []scenario.Scenario{
 		{
 			Name:          "InitialElection",
-			Claim:         "A cluster without faults elects a leader soon, and the leader stays.",
+			Claim:         "A cluster without faults elects a leader quickly, and keeps it.",
 			Paper:         "§5.2",
 			Replicas:      3,
 			ElectionsOnly: true,
@@ -24,7 +24,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "ReElection",
 			Claim: "If the leader is disconnected, the others elect a new one. " +
-				"Without a quorum there is no new leader. A leader of an older term follows when it reconnects.",
+				"Without a quorum there is no new leader. The old leader becomes a follower when it reconnects.",
 			Paper:         "§5.2",
 			Replicas:      3,
 			ElectionsOnly: true,
@@ -43,7 +43,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "LongWithoutQuorum",
 			Claim: "After minutes without a quorum, " +
-				"replicas that reach each other again elect a leader as soon as usual.",
+				"replicas that reach each other again elect a leader as quickly as usual.",
 			Paper:         "§5.2",
 			Replicas:      3,
 			ElectionsOnly: true,

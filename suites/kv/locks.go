@@ -14,9 +14,9 @@ var Lock = scenario.Suite{
 	About: "At most one client holds a lock, and a client gets the lock when the others have released it.",
 	Scenarios: []scenario.Scenario{
 		ofLocks("TwoLocks", "A client can hold two locks with different names, and acquire them again.", twoLocks),
-		ofLocks("Contention", "Clients that want the same lock get it one after the other.",
+		ofLocks("Contention", "Clients that want the same lock get it one at a time.",
 			func(c *services.Services) { contend(c, 5, 12, 100*time.Millisecond) }),
-		ofLocks("LossyContention", "Clients get a lock one after the other, although requests and replies are lost.",
+		ofLocks("LossyContention", "Clients get a lock one at a time, even if requests and replies are lost.",
 			lossyContention),
 	},
 }

@@ -195,7 +195,7 @@ func crashPoints(c *services.Services) {
 		c.Reboot(server)
 		c.Sleep(c.Scaled(time.Duration(c.Rand.IntN(500)) * time.Millisecond))
 	}
-	c.Require(reached, "no server came to a crash point")
+	c.Require(reached, "no server reached a crash point")
 }
 
 // readsAfterRestart restarts all servers and reads at once. The messages between servers are slow, so a
@@ -247,13 +247,13 @@ func waitingForSnapshot(c *services.Services) {
 	entries, hasAnswered := waitForFormerLeader(c, 2, 1)
 	if entries > longWait {
 		c.Check(c.Until(time.Minute, hasAnswered), "a leader was cut off while a client waited for its answer, and "+
-			"the next leader replaced that entry. A minute after it was connected again, the handler had still not "+
-			"returned. A server must also answer a client whose entry was lost")
+			"the next leader replaced that entry. A minute after it reconnected, the handler had still not returned. "+
+			"A server must also answer a client whose entry was lost")
 	}
 
 	snapshot, hasAnswered := waitForFormerLeader(c, 10, maxState/2)
-	fact := fmt.Sprintf("a leader was cut off while a client waited for its answer. When it was connected again, "+
-		"it received the missing entries in a snapshot, and the client waited for another %.1fs. "+
+	fact := fmt.Sprintf("a leader was cut off while a client waited for its answer. When it reconnected, it received "+
+		"the missing entries in a snapshot, and the client waited for another %.1fs. "+
 		"Without a snapshot the client waited for %.1fs", snapshot.Seconds(), entries.Seconds())
 
 	if snapshot > longWait {
@@ -285,7 +285,7 @@ func timeLostRequests(c *services.Services, waiting []*clients.Client, ordinal s
 	c.WaitForLeader(leader)
 	c.Connect(leader)
 
-	goal := fmt.Sprintf("%d clients had an answer to their %s write, which began while the leader was cut off",
+	goal := fmt.Sprintf("%d clients got an answer to their %s write, which began while the leader was cut off",
 		len(waiting), ordinal)
 	c.TimeRecovery(goal, nil, 0, answered)
 }

@@ -100,6 +100,6 @@ func busy(c *cluster.Cluster) {
 		}
 		c.Connect(gone...)
 	}
-	c.Require(reached, "no leader stayed until its followers installed the snapshot")
+	c.Require(reached, "no leader lasted until its followers installed the snapshot")
 	c.RequireInstall()
 }

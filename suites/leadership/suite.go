@@ -52,8 +52,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "Busy",
-			Claim: "A leader stays if the followers it needs for a quorum are busy with installing " +
-				"its snapshot.",
+			Claim: "A leader does not step down if the followers it needs for a quorum are busy " +
+				"installing its snapshot.",
 			Paper:         "thesis §6.2, §7",
 			Replicas:      5,
 			Needs:         raftiface.Features{PreVote: true, CheckQuorum: true, Snapshots: true},

@@ -66,7 +66,7 @@ func changeQuietly(c *cluster.Cluster, leader int, to raftiface.Membership) (acc
 	accepted = c.AskChange(leader, to)
 	if accepted {
 		over := c.Until(c.Timeout(), func() bool { return c.Members().Equal(to) || !c.IsLeader(leader) })
-		c.CheckProgress(over, "replica %d, the leader, has not changed the members to %v, "+
+		c.CheckProgress(over, "replica %d, the leader, has not changed the membership to %v, "+
 			"%v after it accepted this change; no replica is disconnected", leader, to, c.Timeout())
 	}
 	return accepted
@@ -81,13 +81,13 @@ func oneAtATime(c *cluster.Cluster) {
 		follower := c.NextAfter(leader, 1)
 		c.Disconnect(c.Others(leader)...)
 		c.Check(!c.AskChange(follower, voters(0, 1, 2, 3)),
-			"replica %d follows replica %d, but accepts a membership change", follower, leader)
+			"replica %d is a follower of replica %d, but accepted a membership change", follower, leader)
 		if c.AskChange(leader, voters(0, 1, 2, 3)) {
 			reached = true
 			// The second change is a single step from the committed configuration, or from the latest one.
 			for _, to := range []raftiface.Membership{voters(0, 1, 2, 4), voters(0, 1, 2, 3, 4)} {
-				c.Check(!c.AskChange(leader, to), "replica %d accepts a second membership change, "+
-					"adding replica 4, before the first one is committed, adding replica 3", leader)
+				c.Check(!c.AskChange(leader, to), "replica %d accepted a second membership change, adding replica 4, "+
+					"before the first one was committed, adding replica 3", leader)
 			}
 		}
 		c.Heal()

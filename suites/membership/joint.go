@@ -95,7 +95,7 @@ func checkNotDone(c *cluster.Cluster, leader int, reached []int) {
 	}
 	m := c.Members()
 	c.Check(m.Joint() || slices.Equal(m.Voters, []int{0, 1, 2}),
-		"the members changed to %v, although replica %d, the leader, can reach only %v", m, leader, reached)
+		"the membership changed to %v, although replica %d, the leader, can reach only %v", m, leader, reached)
 }
 
 // electedByBoth sends a joint configuration only to the new voters and then disconnects
@@ -176,8 +176,8 @@ func commitBefore(c *cluster.Cluster) {
 		}
 		c.Sleep(100 * time.Millisecond)
 		c.Check(c.Members().Equal(voters(0, 1, 2)),
-			"the members changed to %v, although replicas %v cannot have received this change from replica %d, "+
-				"the leader", c.Members(), followers, leader)
+			"the membership changed to %v, although replicas %v cannot have received this change from "+
+				"replica %d, the leader", c.Members(), followers, leader)
 		c.Heal()
 		c.Change(voters(3, 4, 5))
 		c.CommitOnMembers()
@@ -242,7 +242,7 @@ func restartInJoint(c *cluster.Cluster) {
 		c.RestartAll()
 		c.Sleep(c.Scaled(2 * time.Second))
 		c.Check(!c.Members().Equal(voters(3, 4, 5)),
-			"the members changed to %v, although none of these replicas was reachable", c.Members())
+			"the membership changed to %v, although none of these replicas was reachable", c.Members())
 		c.Connect(3, 4, 5)
 		c.Change(voters(3, 4, 5))
 		c.CommitOnMembers()

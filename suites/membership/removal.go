@@ -241,7 +241,7 @@ func cutOffLeader(c *cluster.Cluster) {
 		c.Heal()
 		c.CommitOnMembers()
 		c.Check(c.Members().Equal(voters(0, 1, 2, 3, 4)),
-			"the members changed to %v, although no quorum can have stored a change; they should be 0 to 4",
+			"the membership changed to %v, although no quorum can have stored a change; the members should be 0 to 4",
 			c.Members())
 		checkQuorumOfThree(c, leader, with)
 	}

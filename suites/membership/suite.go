@@ -106,9 +106,8 @@ var Suite = scenario.Suite{
 			Run:   candidateUnknown,
 		},
 		{
-			Name: "ComesBackBehindSnapshot",
-			Claim: "A removed replica joins again with the state that it had persisted, " +
-				"and needs a snapshot to catch up.",
+			Name:     "ComesBackBehindSnapshot",
+			Claim:    "A removed replica rejoins with its persisted state, and needs a snapshot to catch up.",
 			Paper:    "§6, §7",
 			Replicas: 4, Members: 4,
 			Needs:         raftiface.Features{Membership: true, Snapshots: true},
@@ -117,7 +116,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "ComesBackEmpty",
-			Claim:    "A removed replica joins again with an empty disk. What it acknowledged before does not count.",
+			Claim:    "A removed replica rejoins with an empty disk. What it acknowledged before does not count.",
 			Paper:    "§6, thesis §4.1",
 			Replicas: 4, Members: 4,
 			Needs: single,
@@ -340,9 +339,8 @@ var Suite = scenario.Suite{
 			Run:   transferInJoint,
 		},
 		{
-			Name: "SuccessorDemoted",
-			Claim: "A replica that becomes a learner during a transfer of leadership to it does not start " +
-				"an election.",
+			Name:     "SuccessorDemoted",
+			Claim:    "A replica that becomes a learner during a leadership transfer to it does not start an election.",
 			Paper:    "thesis §3.10, §4.2.1",
 			Replicas: 3, Members: 3,
 			Needs: raftiface.Features{Membership: true, Learners: true, LeaderTransfer: true, PreVote: true},

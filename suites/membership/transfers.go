@@ -14,7 +14,7 @@ func transferToNonVoter(c *cluster.Cluster) {
 		term := c.Term(leader)
 		for _, to := range []int{3, 4} {
 			c.Check(!c.Transfer(leader, to),
-				"replica %d agrees to transfer leadership to replica %d, which is not a voter; the members are %v",
+				"replica %d agreed to transfer leadership to replica %d, which is not a voter; the members are %v",
 				leader, to, c.Members())
 		}
 		c.Sleep(c.ElectionTimeout())
@@ -72,7 +72,7 @@ func successorDemoted(c *cluster.Cluster) {
 		c.CommitOnMembers()
 		c.Sleep(c.ElectionTimeout() / 4)
 		c.CheckStays(leader, term,
-			"after a transfer of leadership to replica %d, which became a learner before it received the request", next)
+			"after a leadership transfer to replica %d, which became a learner before it received the request", next)
 		c.Join(next)
 	}
 	demoteBeforeTimeoutNow(c)

@@ -106,6 +106,6 @@ func everySnapshotSave(c *cluster.Cluster) {
 		}
 	}
 	c.Commit(3)
-	c.Require(reached, "no replica came to a crash point")
+	c.Require(reached, "no replica reached a crash point")
 	c.RequireInstall()
 }

@@ -48,7 +48,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "HangingStorage",
-			Claim:    "After the disk of a leader has hung for seconds, the cluster commits commands again.",
+			Claim:    "After a leader's disk has hung for seconds, the cluster commits commands again.",
 			Paper:    "§5.3, Figure 2",
 			Replicas: 3,
 			Run:      hangingStorage,

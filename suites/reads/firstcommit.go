@@ -89,8 +89,9 @@ func checkNotForgotten(c *cluster.Cluster, leader int) {
 	wait()
 
 	if answered && failedAt > answeredAt+3*c.Heartbeat() && c.Leads(leader, term) {
-		c.WarnSlow([]string{fmt.Sprintf("replica %d, the new leader of term %d, got a read at %.6fs and let it wait "+
-			"until it failed at %.6fs, although it answered a later read at %.6fs. Does it forget the reads that "+
-			"wait for its first commit?", leader, term, began.Seconds(), failedAt.Seconds(), answeredAt.Seconds())})
+		c.WarnSlow([]string{fmt.Sprintf("replica %d, the new leader of term %d, received a read at %.6fs and left it "+
+			"waiting until it failed at %.6fs, although it answered a later read at %.6fs. Does it forget the reads "+
+			"that wait for its first commit?",
+			leader, term, began.Seconds(), failedAt.Seconds(), answeredAt.Seconds())})
 	}
 }

@@ -80,7 +80,7 @@ func afterFailedTransfer(c *cluster.Cluster) {
 		if c.Transfer(leader, gone) {
 			reached = true
 		}
-		checkAnswers(c, "a failed transfer of leadership")
+		checkAnswers(c, "a failed leadership transfer")
 		c.Restart(gone)
 	}
 	c.Require(reached, "no leader accepted a transfer to a replica that was down")

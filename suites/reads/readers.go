@@ -99,8 +99,8 @@ func (w *workload) putManyTo(replica, writes int) (written bool) {
 // stop ends the readers. A scenario calls Require only after it, because the run waits for the readers.
 func (w *workload) stop() {
 	w.ended.Store(true)
-	w.c.Require(w.written > 0, "no write was acknowledged, so no read could return an old value")
-	w.c.Require(w.asked.Load(), "no client has read")
+	w.c.Require(w.written > 0, "no write was acknowledged, so no read could return a stale value")
+	w.c.Require(w.asked.Load(), "no client performed a read")
 }
 
 // checkAnswers checks that a leader answers reads without a preceding write. With follower reads, all other
@@ -114,7 +114,7 @@ func checkAnswers(c *cluster.Cluster, since string) {
 		}
 		return ok
 	})
-	c.CheckProgress(answered, "no leader has answered a read %v after %s, although clients asked again and again",
+	c.CheckProgress(answered, "no leader answered a read within %v after %s, although clients kept asking",
 		c.Timeout(), since)
 	if !c.HasFollowerReads() {
 		return

@@ -24,22 +24,22 @@ var Suite = scenario.Suite{
 	Scenarios: []scenario.Scenario{
 		{
 			Name:     "OldSide",
-			Claim:    "A leader in a minority that does not know its successor returns no old values.",
+			Claim:    "A leader in a minority that does not know its successor does not return stale values.",
 			Paper:    "§8",
 			Replicas: 5,
 			Run:      oldSide,
 		},
 		{
 			Name:     "PausedLeader",
-			Claim:    "A leader that was paused during an election returns no old values.",
+			Claim:    "A leader that was paused during an election does not return stale values.",
 			Paper:    "§8, thesis §6.4.1",
 			Replicas: 3,
 			Run:      pausedLeader,
 		},
 		{
 			Name: "LateAnswers",
-			Claim: "A replaced leader returns no old values because of replies that its followers sent before they " +
-				"voted for its successor.",
+			Claim: "A deposed leader does not return stale values because of replies that its followers sent before " +
+				"they voted for its successor.",
 			Paper:    "§8, thesis §6.4",
 			Replicas: 3,
 			Needs:    raftiface.Features{LeaderTransfer: true},
@@ -48,7 +48,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "AloneAfterCrash",
 			Claim: "In a cluster of one, " +
-				"the replica answers reads after a crash only when it knows all acknowledged writes again.",
+				"the replica answers reads after a crash only when it has recovered all acknowledged writes.",
 			Paper:    "§8",
 			Replicas: 1,
 			Run:      aloneAfterCrash,
@@ -81,8 +81,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "FormerLeader",
-			Claim: "A replaced leader returns no old values, " +
-				"even if it is asked to transfer leadership or to change the members, or if it just sent a snapshot.",
+			Claim: "A deposed leader does not return stale values, even if it is asked to transfer leadership or to " +
+				"change the membership, or if it just sent a snapshot.",
 			Paper:    "thesis §6.4",
 			Replicas: 3,
 			Needs: raftiface.Features{
@@ -102,7 +102,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "OneWay",
-			Claim:    "A leader that can only send or only receive returns no old values.",
+			Claim:    "A leader that can only send or only receive does not return stale values.",
 			Paper:    "§8",
 			Replicas: 5,
 			Needs:    needed,
@@ -119,7 +119,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "Handover",
-			Claim: "A leader returns no old values after it transferred its leadership, " +
+			Claim: "A leader does not return stale values after it transferred its leadership, " +
 				"even if its lease has not expired.",
 			Paper:    "thesis §6.4.1, §3.10",
 			Replicas: 3,
@@ -129,7 +129,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "LateHandover",
 			Claim: "A leader gives up on a transfer, but its successor is elected later. " +
-				"The old leader returns no old values.",
+				"The old leader does not return stale values.",
 			Paper:    "thesis §6.4.1, §3.10",
 			Replicas: 3,
 			Needs:    transfers,
@@ -138,7 +138,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "ForgetfulVoters",
 			Claim: "If voters restart and forget that they recently heard from the leader, " +
-				"the old leader returns no old values.",
+				"the old leader does not return stale values.",
 			Paper:    "thesis §6.4.1, §4.2.3",
 			Replicas: 3,
 			Needs:    needed,
@@ -170,23 +170,25 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "LearnersConfirm",
-			Claim:    "A leader that reaches only learners returns no old values.",
+			Claim:    "A leader that reaches only learners does not return stale values.",
 			Paper:    "thesis §6.4, §4.2.1",
 			Replicas: 5, Members: 3,
 			Needs: raftiface.Features{ReadIndex: true, Membership: true, Learners: true},
 			Run:   learnersConfirm,
 		},
 		{
-			Name:     "NewVotersConfirm",
-			Claim:    "In a joint configuration, a leader that reaches only the new voters returns no old values.",
+			Name: "NewVotersConfirm",
+			Claim: "In a joint configuration, " +
+				"a leader that reaches only the new voters does not return stale values.",
 			Paper:    "thesis §6.4, §4.3",
 			Replicas: 5, Members: 3,
 			Needs: raftiface.Features{ReadIndex: true, Membership: true, JointConsensus: true},
 			Run:   newVotersConfirm,
 		},
 		{
-			Name:     "LeavingLeaderConfirms",
-			Claim:    "A leader that removes itself and reaches a minority of the new voters returns no old values.",
+			Name: "LeavingLeaderConfirms",
+			Claim: "A leader that removes itself and reaches a minority of the new voters does not " +
+				"return stale values.",
 			Paper:    "thesis §6.4, §4.2.2",
 			Replicas: 4, Members: 4,
 			Needs: raftiface.Features{ReadIndex: true, Membership: true},
@@ -194,7 +196,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "AfterFailedTransfer",
-			Claim:    "A leader that gives up on a transfer of leadership answers reads again.",
+			Claim:    "A leader that gives up on a leadership transfer answers reads again.",
 			Paper:    "thesis §6.4, §3.10",
 			Replicas: 3,
 			Needs:    transfers,

@@ -372,8 +372,8 @@ func unaffected(c *services.Services) {
 	c.Sleep(pause)
 	after := available(c, readers(c, n), func(keys []bool) bool { return firstLost(before, keys) < 0 })
 	lost := firstLost(before, after)
-	c.Check(lost < 0, "while group 1 was down, clients could read key %d. But they could not read it anymore "+
-		"after group 1 was asked to leave, although the key belongs to group 2. A group must not wait for all its new "+
+	c.Check(lost < 0, "while group 1 was down, clients could read key %d. But they could no longer read it after "+
+		"group 1 was asked to leave, although the key belongs to group 2. A group must not wait for all its new "+
 		"shards before it serves those that it has. This is an optional challenge of the lab", lost)
 	c.Restart(c.Group(1)...)
 	changed()
@@ -439,7 +439,7 @@ func crashPoints(c *services.Services) {
 		c.Reboot(server)
 	}
 	changed()
-	c.Require(reached, "no server came to a crash point")
+	c.Require(reached, "no server reached a crash point")
 }
 
 // swarm changes the configuration during random faults.

@@ -20,7 +20,7 @@ var Suite = scenario.Suite{
 	Scenarios: []scenario.Scenario{
 		{
 			Name:     "Spread",
-			Claim:    "Each group stores a part of the keys, which stays available without the other groups.",
+			Claim:    "Each group stores some of the keys, which stay available without the other groups.",
 			Paper:    lab,
 			Replicas: 3,
 			Groups:   2,
@@ -28,7 +28,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:         "JoinAndLeave",
-			Claim:        "No write is lost or repeated while groups join and leave.",
+			Claim:        "No write is lost or duplicated while groups join and leave.",
 			Paper:        lab,
 			Replicas:     3,
 			Groups:       3,
@@ -37,15 +37,16 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "Moves",
-			Claim:    "No write is lost or repeated while single shards move.",
+			Claim:    "No write is lost or duplicated while single shards move.",
 			Paper:    lab,
 			Replicas: 3,
 			Groups:   3,
 			Service:  moves,
 		},
 		{
-			Name:         "Unreliable",
-			Claim:        "Operations whose messages are lost or late are executed once, also if their shard moves.",
+			Name: "Unreliable",
+			Claim: "Operations whose messages are lost or late are executed exactly once, " +
+				"even if their shard moves.",
 			Paper:        lab,
 			Replicas:     3,
 			Groups:       3,
@@ -62,7 +63,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "Outdated",
-			Claim:    "A group that receives a shard again, as it was before, does not go back to the old data.",
+			Claim:    "A group that receives an old copy of a shard again does not revert to the old data.",
 			Paper:    lab,
 			Replicas: 3,
 			Groups:   2,
@@ -129,7 +130,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:         "Deletion",
-			Claim:        "A group deletes the shards that it has sent away.",
+			Claim:        "A group deletes the shards that it has handed off.",
 			Paper:        challenges,
 			Replicas:     3,
 			Groups:       3,
@@ -138,7 +139,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:         "CrashPoints",
-			Claim:        "Servers that crash while they save do not lose or repeat operations when shards move.",
+			Claim:        "Servers that crash while saving do not lose or duplicate operations when shards move.",
 			Paper:        "Figure 2",
 			Replicas:     3,
 			Groups:       3,

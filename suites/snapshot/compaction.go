@@ -215,7 +215,7 @@ func conflictAtSnapshot(c *cluster.Cluster) {
 	c.RequireInstall()
 
 	if !installs.canRead() { // The rounds above have tested the claim through the applied commands.
-		c.Note("the messages cannot be read, so the rounds that check vote requests after a snapshot are left out")
+		c.Note("vote requests after a snapshot were not checked, because raftcheck cannot read the messages")
 		return
 	}
 	earlier := stage(c, stageEarlierTail)
@@ -286,5 +286,5 @@ func everySave(c *cluster.Cluster) {
 			}
 		}
 	}
-	c.Require(reached, "no replica came to a crash point")
+	c.Require(reached, "no replica reached a crash point")
 }

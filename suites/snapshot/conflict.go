@@ -81,10 +81,11 @@ func checkTailIsDiscarded(c *cluster.Cluster, tail []cluster.Proposal) (reached 
 		}
 		last := seen.logEnds[len(seen.logEnds)-1]
 		c.Check(slices.ContainsFunc(seen.logEnds, isClean),
-			"replica %d installed a snapshot up to entry %d (term %d), but %s it requested votes with a log that ends "+
-				"with entry %d (term %d). If the entry at the snapshot's index has another term, InstallSnapshot must "+
-				"discard the whole log, in memory and on disk (Figure 13, step 7). Otherwise elections compare the "+
-				"wrong logs", stale, seen.snapshot.Index, seen.snapshot.Term, when, last.Index, last.Term)
+			"replica %d installed a snapshot up to entry %d (term %d), but %s it requested votes with a log that "+
+				"ends with entry %d (term %d). If the entry at the snapshot's index has a different term, "+
+				"InstallSnapshot must discard the whole log, in memory and on disk (Figure 13, step 7). Otherwise "+
+				"elections compare the wrong logs",
+			stale, seen.snapshot.Index, seen.snapshot.Term, when, last.Index, last.Term)
 		return seen.snapshot.Index < tailEnd
 	}
 

@@ -16,7 +16,7 @@ var snapshots = raftiface.Features{Snapshots: true}
 // Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "snapshot",
-	About: "Snapshots keep the log short. They never move a replica back or remove acknowledged entries.",
+	About: "Snapshots keep the log short. They never roll a replica back or remove acknowledged entries.",
 	Scenarios: []scenario.Scenario{
 		{
 			Name:          "Basic",
@@ -49,7 +49,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "InstallUnreliable",
 			Claim: "After a disconnection during which the others compacted their logs, " +
-				"a replica catches up although the network drops messages.",
+				"a replica catches up even if the network drops messages.",
 			Paper:         "§7, Figure 13",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -68,7 +68,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "InstallUnreliableCrash",
 			Claim: "After a crash during which the others compacted their logs, " +
-				"a replica catches up although the network drops messages.",
+				"a replica catches up even if the network drops messages.",
 			Paper:         "§7, Figure 13",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -125,7 +125,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "SlowService",
 			Claim: "A replica receives snapshots while its slow service is still applying older entries. " +
-				"The service never moves back.",
+				"The service's state never rolls back.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,

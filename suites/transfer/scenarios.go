@@ -33,7 +33,7 @@ func around(c *cluster.Cluster) {
 		}
 	}
 	c.StopClients()
-	c.Require(reached, "no leader stayed until it had transferred its leadership")
+	c.Require(reached, "no leader lasted until it had transferred its leadership")
 }
 
 // refused requests transfers that are impossible.
@@ -43,13 +43,13 @@ func refused(c *cluster.Cluster) {
 		leader := c.CheckOneLeader()
 		term := c.Term(leader)
 		for _, to := range []int{leader, -1, c.Size()} {
-			c.Check(!c.Transfer(leader, to), "replica %d, the leader, agrees to transfer leadership to replica %d, "+
-				"but this is itself or not one of the %d replicas", leader, to, c.Size())
+			c.Check(!c.Transfer(leader, to), "replica %d, the leader, agreed to transfer leadership to replica %d, "+
+				"which is itself or not one of the %d replicas", leader, to, c.Size())
 		}
 		for _, follower := range c.Others(leader) {
 			for to := range c.Size() {
 				c.Check(!c.Transfer(follower, to) || c.Term(follower) > term,
-					"replica %d follows replica %d, but agrees to transfer leadership to replica %d",
+					"replica %d is a follower of replica %d, but agreed to transfer leadership to replica %d",
 					follower, leader, to)
 			}
 		}
@@ -78,7 +78,7 @@ func lagging(c *cluster.Cluster) {
 			}
 			return c.IsLeader(behind)
 		})
-		c.CheckProgress(leads, "replica %d is not leader, %v after it reconnected, "+
+		c.CheckProgress(leads, "replica %d is not leader %v after it reconnected, "+
 			"although leaders were constantly asked to transfer leadership to it", behind, c.Timeout())
 	}
 }
@@ -118,14 +118,14 @@ func checkGivesUp(c *cluster.Cluster, leader, term, gone int) {
 	other := c.Others(leader, gone)[0]
 	for _, to := range []int{gone, other} {
 		c.Check(!c.Transfer(leader, to),
-			"replica %d agrees to transfer leadership to replica %d during a transfer to replica %d", leader, to, gone)
+			"replica %d agreed to transfer leadership to replica %d during a transfer to replica %d", leader, to, gone)
 	}
 	over := c.Until(c.ElectionTimeout(), func() bool {
 		_, taken := c.Start(leader)
 		return taken || !c.Leads(leader, term)
 	})
 	c.CheckProgress(over,
-		"replica %d accepts no command, %v after it was asked to transfer leadership to replica %d, "+
+		"replica %d still accepts no commands %v after it was asked to transfer leadership to replica %d, "+
 			"which is unreachable", leader, c.ElectionTimeout(), gone)
 	stays := c.CheckStays(leader, term, "after it was asked to transfer leadership to an unreachable replica")
 	if stays && c.CheckTransfer(leader, other) {

@@ -14,7 +14,7 @@ var needed = raftiface.Features{LeaderTransfer: true}
 // Suite lists the scenarios of this package.
 var Suite = scenario.Suite{
 	Name:  "transfer",
-	About: "A leader transfers leadership to the replica that was asked for, or stays leader. No command is lost.",
+	About: "A leader transfers leadership to the requested replica, or stays leader. No command is lost.",
 	Scenarios: []scenario.Scenario{
 		{
 			Name: "Around",

@@ -16,7 +16,7 @@ var Suite = scenario.Suite{
 	Scenarios: []scenario.Scenario{
 		{
 			Name:     "UnreliableAgree",
-			Claim:    "All commands are committed, five at a time, although the network drops a tenth of all messages.",
+			Claim:    "All commands are committed, five at a time, even if the network drops a tenth of all messages.",
 			Paper:    "§5.3",
 			Replicas: 5,
 			Run:      unreliableAgree,
@@ -24,7 +24,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "Figure8Unreliable",
 			Claim: "Replicas never apply different commands, " +
-				"although leaders are often disconnected with uncommitted entries and messages arrive very late.",
+				"even if leaders are often disconnected with uncommitted entries and messages arrive very late.",
 			Paper:    "§5.4.2, Figure 8",
 			Replicas: 5,
 			Run:      figure8,

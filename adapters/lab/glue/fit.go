@@ -49,9 +49,9 @@ func FitOf(c Checkout) (f Fit) {
 	switch {
 	case !raft.Implements(reflect.TypeFor[raftiface.Snapshotter]()):
 		f.Notes = append(f.Notes,
-			"Snapshots are not tested: the method Snapshot is not Snapshot(index int, snapshot []byte).")
+			"Snapshots are not tested: expected the signature Snapshot(index int, snapshot []byte).")
 	case c.SnapshotUnwritten:
-		f.Notes = append(f.Notes, "Snapshots are not tested: the method Snapshot does nothing yet.")
+		f.Notes = append(f.Notes, "Snapshots are not tested: the Snapshot method does nothing yet.")
 	case !form.hasSnapshots():
 		f.Notes = append(f.Notes, "Snapshots are not tested: "+
 			"ApplyMsg lacks one of SnapshotValid bool, Snapshot []byte and SnapshotIndex int.")

@@ -77,9 +77,9 @@ func TestFit(t *testing.T) {
 			"expected ApplyMsg to have the fields Command interface{} and CommandIndex int, " +
 				"or Command and Index as until 2017; found glue.numberedMsg with CommandNumber int", ""},
 		{Checkout{Make: maker[withOtherSnapshot, applyMsg]()}, "",
-			"the method Snapshot is not Snapshot(index int, snapshot []byte)"},
+			"expected the signature Snapshot(index int, snapshot []byte)"},
 		{Checkout{Make: maker[withSnapshot, applyMsg](), SnapshotUnwritten: true}, "",
-			"the method Snapshot does nothing yet"},
+			"the Snapshot method does nothing yet"},
 		{Checkout{Make: maker[withSnapshot, oldMsg]()}, "",
 			"ApplyMsg lacks one of SnapshotValid bool, Snapshot []byte and SnapshotIndex int"},
 	} {

@@ -258,7 +258,7 @@ func (r *Replica) translate(msg reflect.Value) (m raftiface.ApplyMsg, wanted boo
 	}
 	switch {
 	case !m.CommandValid && !m.SnapshotValid:
-		r.env.Logf("on the apply channel, and ignored, as it is neither a command nor a snapshot: %+v", msg)
+		r.env.Logf("ignored a message on the apply channel that is neither a command nor a snapshot: %+v", msg)
 		return m, false
 	case m.SnapshotValid && r.AsksBeforeInstalling:
 		return m, r.install(m)

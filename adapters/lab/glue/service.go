@@ -212,7 +212,7 @@ func (c versionedClient) write(key, text string, appends bool) error {
 			return err
 		case refused != "" && (value == refused || appends && strings.HasPrefix(value, refused)):
 			return wrong("Put of key %q returned ErrVersion, but the next Get shows that it took effect. "+
-				"If a clerk has sent a Put more than once, it must return ErrMaybe in place of ErrVersion", key)
+				"If a clerk has sent a Put more than once, it must return ErrMaybe instead of ErrVersion", key)
 		}
 		if err := c.probe.beforeWrite(c.put, key, value, version); err != nil {
 			return err

@@ -51,7 +51,7 @@ func Excludes(suite, name string) (reason string, isExcluded bool) {
 	if reason, ok := excludedScenarios[suite+"/"+name]; ok {
 		return reason, true
 	}
-	return "the labs do not ask for it", true
+	return "the labs do not require it", true
 }
 
 // restrict replaces the scenarios of a suite that generate schedules by ones that stay within the profile.

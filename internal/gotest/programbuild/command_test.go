@@ -71,7 +71,7 @@ func TestCommand(t *testing.T) {
 		hanging := afterScript(p, "", "")
 		hanging.Init = func(programiface.Node) []string { return []string{"-c", "sleep 1d"} }
 		r := storeRun{steps: kills}.on(t, hanging)
-		requireFailure(t, r, rules.ContractProgram, "has not exited")
+		requireFailure(t, r, rules.ContractProgram, "did not exit")
 		require.Regexp(t, `thread "sleep" .* has been in clock_nanosleep for`, r.Failure.Detail)
 	})
 	t.Run("a start that needs a hidden file has no verdict", func(t *testing.T) {
@@ -92,12 +92,12 @@ func TestCommand(t *testing.T) {
 	t.Run("a recovery that needs a missing call has no verdict", func(t *testing.T) {
 		testenv.NeedCommands(t, "ipcmk")
 		r := storeRun{steps: kills}.on(t, afterScript(p, "ipcmk --queue || test ! -e log || exit 1", ""))
-		requireFailure(t, r, rules.Unsimulated, "the system call msgget")
+		requireFailure(t, r, rules.Unsimulated, "the syscall msgget")
 	})
 	t.Run("a failure after a missing call has no verdict", func(t *testing.T) {
 		testenv.NeedCommands(t, "ipcmk")
 		r := storeRun{steps: kills}.on(t, afterScript(p, "test -e log && ipcmk --queue", "deadlocks"))
-		requireFailure(t, r, rules.Unsimulated, "the system call msgget")
+		requireFailure(t, r, rules.Unsimulated, "the syscall msgget")
 		require.Equal(t, rules.NoVerdict, r.Failure.Property.Class())
 	})
 	t.Run("a cluster that has worked excuses an optional call", func(t *testing.T) {

@@ -78,14 +78,14 @@ func TestWatches(t *testing.T) {
 		rule  checker.WatchRule
 		facts string
 	}{
-		{"early", checker.WatchStart, `a watch from position \d+ has delivered a mark at position -1`},
-		{"repeats", checker.WatchOrder, "a watch has gone back"},
-		{"skips", checker.WatchCompleteness, "a watch has skipped"},
+		{"early", checker.WatchStart, `a watch from position \d+ delivered a progress mark at position -1`},
+		{"repeats", checker.WatchOrder, "a watch went backwards"},
+		{"skips", checker.WatchCompleteness, "a watch skipped"},
 		{"differs", checker.WatchAgreement, "two watches differ"},
 		{"twice", checker.WriteOnce, "has two positions"},
 		{"loses", checker.LoggedWrites, `lost write: #\d+ put.* the log lacks it`},
 		{"no-deletes", checker.LoggedWrites, `lost write: #\d+ delete.* the log lacks it`},
-		{"invents", checker.LoggedWrites, `no client has made the write put\(.*"ghost"`},
+		{"invents", checker.LoggedWrites, `no client made the write put\(.*"ghost"`},
 	} {
 		t.Run(test.bug, func(t *testing.T) {
 			r := storeRun{bug: test.bug, steps: watched()}.on(t, built)
@@ -115,9 +115,9 @@ func TestWatches(t *testing.T) {
 	})
 	t.Run("a watch must deliver", func(t *testing.T) {
 		r := storeRun{bug: "silent", steps: func(*programs.Programs) {}}.on(t, built)
-		requireFailure(t, r, rules.ServiceLiveness, "no watch on server 0 has delivered put")
+		requireFailure(t, r, rules.ServiceLiveness, "no watch on server 0 delivered put")
 		r = storeRun{bug: "never-resumes", steps: func(*programs.Programs) {}}.on(t, built)
-		requireFailure(t, r, rules.ServiceLiveness, "has delivered a write that came while it was open")
+		requireFailure(t, r, rules.ServiceLiveness, "delivered a write made while it was open")
 		r = storeRun{bug: "other-keys", steps: func(*programs.Programs) {}}.on(t, built)
 		requireFailure(t, r, rules.ContractProgram, `with the key "/keys/end"`)
 	})
@@ -209,11 +209,11 @@ func TestAdministrator(t *testing.T) {
 	r := storeRun{steps: watched("trim")}.on(t, built)
 	require.Nil(t, r.Failure, "%v", r.Failure)
 	require.Equal(t, map[string]int{"trim": 19, "vacuum": 0}, r.Program.Admin, "the first one has position 0")
-	require.Equal(t, "vacuum has never succeeded", r.NotReached)
+	require.Equal(t, "vacuum never succeeded", r.NotReached)
 	require.Contains(t, strings.Join(r.Hints, "\n"), "vacuum: access denied")
 
 	r = storeRun{bug: "trims-too-much", steps: watched("trim")}.on(t, built)
-	requireFailure(t, r, rules.WatchCompleteness, "a watch has skipped")
+	requireFailure(t, r, rules.WatchCompleteness, "a watch skipped")
 
 	r = storeRun{bug: "trims-keys", steps: watched()}.on(t, built)
 	requireFailure(t, r, rules.Linearizability, "")
@@ -266,12 +266,12 @@ func TestOwnModel(t *testing.T) {
 		"call gob.Register": func(p *programs.Setup) {
 			p.Generate = func(*rand.Rand, porcupine.Operation) any { return struct{ by int }{1} }
 		},
-		"has changed the Metadata": func(p *programs.Setup) {
+		"changed the Metadata": func(p *programs.Setup) {
 			p.Model.Partition = func(all []porcupine.Operation) [][]porcupine.Operation {
 				return [][]porcupine.Operation{make([]porcupine.Operation, len(all))}
 			}
 		},
-		"Model.Partition has returned 0 of": func(p *programs.Setup) {
+		"Model.Partition returned 0 of": func(p *programs.Setup) {
 			p.Model.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return nil }
 		},
 	} {

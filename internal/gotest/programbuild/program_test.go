@@ -163,7 +163,7 @@ func TestWholeProgram(t *testing.T) {
 		r := run(t, storeRun{steps: func(c *programs.Programs) {
 			c.NewClient().Do(checker.Input{Kind: checker.Delete, Key: "locked"})
 		}})
-		requireFailure(t, r, rules.ServiceLiveness, "each Delete has returned an error.*the key is locked")
+		requireFailure(t, r, rules.ServiceLiveness, "every Delete returned an error.*the key is locked")
 	})
 	t.Run("a probe waits for the end of a pause", func(t *testing.T) {
 		r := run(t, storeRun{steps: func(c *programs.Programs) {
@@ -247,12 +247,12 @@ func TestWholeProgram(t *testing.T) {
 		require.Nil(t, run(t, storeRun{bug: "exits-once", restartOnExit: true, steps: kills}).Failure)
 	})
 	t.Run("a loop or too much memory ends the run", func(t *testing.T) {
-		testenv.Long(t, "needs seconds of processor time, and gigabytes of memory")
+		testenv.Long(t, "needs seconds of CPU time, and gigabytes of memory")
 		wait := func(c *programs.Programs) { c.Sleep(2 * time.Second) }
 		requireFailure(t, run(t, storeRun{bug: "spins", restartOnExit: true, steps: wait}), rules.ResourceLimit,
-			`server 0 has run in a loop .*, in main.spin \(main.go:\d+\)`)
+			`server 0 ran in a loop .*, in main.spin \(main.go:\d+\)`)
 		requireFailure(t, run(t, storeRun{bug: "grows", restartOnExit: true, steps: wait}), rules.ResourceLimit,
-			"server 0 has taken more than 2 GiB of memory")
+			"server 0 used more than 2 GiB of memory")
 	})
 	t.Run("a server that hangs has its stacks", func(t *testing.T) {
 		r := run(t, storeRun{bug: "deadlocks", steps: kills})

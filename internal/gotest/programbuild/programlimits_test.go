@@ -62,7 +62,7 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 		r := storeRun{bug: "exits-once", restartOnExit: true, steps: noSteps}.on(t, command)
 		require.Nil(t, r.Failure, "%v", r.Failure)
 		require.Zero(t, r.FaultsInEffect)
-		require.Regexp(t, "exited by itself and was restarted", r.Hints)
+		require.Regexp(t, "exited on its own and was restarted", r.Hints)
 	})
 	t.Run("a signal from the host", func(t *testing.T) {
 		marker := fmt.Sprint("server-of-test-", os.Getpid())
@@ -71,7 +71,7 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 				r := storeRun{bug: marker, restartOnExit: true, steps: func(c *programs.Programs) {
 					c.Check(signalProcess(marker, signal), "the server has no process")
 				}}.on(t, p)
-				requireFailure(t, r, rules.ResourceLimit, "a signal from outside of the test has ended server 0")
+				requireFailure(t, r, rules.ResourceLimit, "a signal from outside the test killed server 0")
 			}
 		}
 
@@ -172,7 +172,7 @@ func TestFaultsWithoutALeader(t *testing.T) {
 		conn.IsLeader = func(context.Context) (bool, error) { return false, nil }
 		return conn, err
 	}
-	requireFailure(t, runScenario(t, prepare(t, p), "Pauses", 1), rules.ContractProgram, "could not aim at the leader")
+	requireFailure(t, runScenario(t, prepare(t, p), "Pauses", 1), rules.ContractProgram, "could not target the leader")
 }
 
 func TestMaintenanceMustBeInterrupted(t *testing.T) {
@@ -223,7 +223,7 @@ func TestSkippedFaultsAreNoEvidence(t *testing.T) {
 		p := built
 		p.Leaves = true
 		r := storeRun{servers: 3, steps: func(c *programs.Programs) { c.Join(0) }}.on(t, p)
-		require.Contains(t, r.NotReached, "each membership change was left out")
-		require.Regexp(t, "a membership change was left out", r.Hints)
+		require.Contains(t, r.NotReached, "every membership change was skipped")
+		require.Regexp(t, "a membership change was skipped", r.Hints)
 	})
 }

@@ -146,7 +146,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 			client: "missing key", property: rules.ContractProgram, facts: "key that does not exist.*not found",
 		},
 		"a set-up that fails": {
-			client: "set-up", property: rules.ClientError, facts: "SetUp has failed .*no such type.*one server",
+			client: "set-up", property: rules.ClientError, facts: "SetUp kept failing .*no such type.*one server",
 		},
 		"t.Fatal in the client": {
 			client: "fatal", property: rules.ContractProgram, facts: `t.Fatal.*_test.go:\d+: no password`,
@@ -178,7 +178,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 			return storeRun{bug: bug, steps: func(c *programs.Programs) { c.Kill(0) }}.on(t, p)
 		}
 		requireFailure(t, run("backs off", "deadlocks"), rules.ServiceLiveness, "backing off")
-		requireFailure(t, run("backs off", "never-recovers"), rules.ServiceLiveness, "does not listen")
+		requireFailure(t, run("backs off", "never-recovers"), rules.ServiceLiveness, "is not listening")
 		requireFailure(t, run("backs off", "recovers-slowly"), rules.ClientError, "without sending anything")
 		requireFailure(t, run("gives up", ""), rules.ClientError, "without sending anything")
 	})
@@ -192,7 +192,7 @@ func TestMistakesInTheTestOfAProgram(t *testing.T) {
 		requireFailure(t, run.on(t, p), rules.ClientError, "does not reply")
 
 		run.bug = "never-recovers"
-		requireFailure(t, run.on(t, p), rules.ServiceLiveness, "does not listen")
+		requireFailure(t, run.on(t, p), rules.ServiceLiveness, "is not listening")
 	})
 	t.Run("a client without IsLeader opens no connection for it", func(t *testing.T) {
 		connections := func(steps func(*programs.Programs)) int {

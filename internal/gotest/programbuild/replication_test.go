@@ -76,7 +76,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	})
 	t.Run("only one server has the data", func(t *testing.T) {
 		requireFailure(t, run(t, "one-copy", 0, "Network"), rules.ServiceLiveness,
-			`none of the servers \[1 2\] has answered a read .* while the servers \[0\] were away`)
+			`none of the servers \[1 2\] answered a read .* while servers \[0\] were unavailable`)
 	})
 	t.Run("a program that declares one copy passes with a note", func(t *testing.T) {
 		r := run(t, "one-copy", 1, "Network")
@@ -86,16 +86,16 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 			"Program.ReplicationFactor is 1, so availability was checked with at most 0 of 3 servers down")
 	})
 	t.Run("a server only forwards after its restart", func(t *testing.T) {
-		requireFailure(t, run(t, "leaves", 0, "Restarts"), rules.EqualCopies, "copy of server 2")
+		requireFailure(t, run(t, "leaves", 0, "Restarts"), rules.EqualCopies, "copy on server 2")
 		requireFailure(t, run(t, "leaves", 0, "PowerLosses"), rules.ServiceLiveness,
-			`while the servers \[[01]\] were away`)
+			`while servers \[[01]\] were unavailable`)
 	})
 	t.Run("most writes are refused", func(t *testing.T) {
 		requireFailure(t, run(t, "refuses", 0, "NoFaults"), rules.ServiceLiveness, "accepted 5 writes in a row")
 	})
 	t.Run("a mapped file does not hide missing syncs", func(t *testing.T) {
 		for _, bug := range []string{"maps", "maps-log-without-sync"} {
-			requireFailure(t, run(t, bug, 0, "PowerLosses"), rules.Linearizability, "the power of server .* log")
+			requireFailure(t, run(t, bug, 0, "PowerLosses"), rules.Linearizability, "lost power .* log")
 		}
 	})
 	t.Run("a mapped log with msync passes, and repeats", func(t *testing.T) {
@@ -106,7 +106,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	})
 	t.Run("a wrong copy is behind right answers", func(t *testing.T) {
 		requireFailure(t, run(t, "hides-an-empty-copy", 0, "NoFaults"), rules.EqualCopies,
-			`the own copy of server 2 has "" for key k0`)
+			`the local copy on server 2 has "" for key k0`)
 	})
 	t.Run("a server acknowledges a write after it has waited for a majority in vain", func(t *testing.T) {
 		requireFailure(t, run(t, "gives-up", 0, "Partitions"), rules.Linearizability, "")
@@ -120,13 +120,13 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	})
 	t.Run("only one server has a large value", func(t *testing.T) {
 		r := runWith(t, built, "keeps-large-values", "Network", seedWithLargeValues)
-		requireFailure(t, r, rules.ServiceLiveness, `answered a read of key .* were away`)
+		requireFailure(t, r, rules.ServiceLiveness, `answered a read of key .* were unavailable`)
 	})
 	t.Run("a program may refuse large values", func(t *testing.T) {
 		p := built
 		r := runWith(t, p, "limits-values", "NoFaults", seedWithLargeValues)
 		require.Nil(t, r.Failure, "%v", r.Failure)
-		require.Equal(t, "no server has accepted a value of 1000000 bytes", r.NotReached)
+		require.Equal(t, "no server accepted a value of 1000000 bytes", r.NotReached)
 		require.Regexp(t, "set Program.MaxValueSize.*the value is too large", r.Hints)
 
 		p.MaxValueSize = 1000
@@ -148,7 +148,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		p := built
 		p.RestartOnExit = true
 		requireFailure(t, runWith(t, p, "needs-init", "NoFaults", 1), rules.ServiceLiveness,
-			`server 0 has exited after each of its last \d\d starts.*run init first`)
+			`server 0 exited after each of its last \d\d starts.*run init first`)
 
 		p.Init = func(programiface.Node) []string { return []string{"init", "0"} }
 		r := runWith(t, p, "needs-init", "PowerLosses", 1)

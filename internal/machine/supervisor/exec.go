@@ -81,8 +81,8 @@ func (t *thread) setUpImage() {
 	t.setName(strings.TrimSpace(string(readProc(t.tid, "comm"))))
 	t.image = image{unwinder: newUnwinder()}
 	if t.regs.Cs != __USER_CS {
-		t.sup.exitUnsupported("the program has started " + t.name +
-			", which has 32 bits. raftcheck only runs programs for amd64")
+		t.sup.exitUnsupported("the program started " + t.name +
+			", which is a 32-bit executable. raftcheck only runs amd64 programs")
 	}
 
 	for _, entry := range t.readAuxv() {

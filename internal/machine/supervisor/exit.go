@@ -70,8 +70,8 @@ func (s *supervisor) exitWithMain() {
 	report := s.tasks.mainExitReport()
 	if hasDaemonized := report.status == 0 && len(s.tasks.processes) > 0; hasDaemonized {
 		// A limit with the impact Probed only explains a cluster that never starts to work.
-		devices.ReportLimit(protocol.Probed, "the command has exited while its other processes ran, so raftcheck "+
-			"ended them. A server must stay in the foreground")
+		devices.ReportLimit(protocol.Probed, "the command exited, so raftcheck killed its other processes. "+
+			"A server must stay in the foreground")
 	}
 	s.exit(report)
 }

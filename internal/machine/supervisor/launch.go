@@ -65,7 +65,8 @@ func setInheritedState() {
 	unix.Umask(0o022)
 
 	if r := rawSyscall(unix.SYS_PERSONALITY, ADDR_NO_RANDOMIZE); r < 0 {
-		devices.ReportHarmlessLimit("this system keeps the addresses of a program random, so a seed may not repeat")
+		devices.ReportHarmlessLimit("address space randomization cannot be disabled on this system, " +
+			"so runs may not be reproducible")
 	}
 
 	// The program must not inherit the capabilities with which the supervisor has set up the namespaces.

@@ -257,7 +257,7 @@ func (t *thread) checkUnixPeer(sockaddr []byte) unix.Errno {
 		return 0
 	}
 
-	devices.ReportHarmlessLimit("the program tried to reach " + path + ", which failed: the socket is outside of the " +
-		"simulation")
+	devices.ReportHarmlessLimit("the program tried to reach " + path + ", which failed: the socket is " +
+		"outside the simulation")
 	return unix.ECONNREFUSED
 }

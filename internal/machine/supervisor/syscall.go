@@ -156,7 +156,7 @@ func (t *thread) syscallName() string { return t.sup.syscalls.name(int(t.sysno()
 func (t *thread) failUnsupported(impact protocol.Impact, form string, errno unix.Errno) result {
 	call := strings.TrimSpace(t.syscallName() + " " + form)
 	devices.ReportLimit(impact,
-		"the program made the system call "+call+", which failed: raftcheck does not simulate it")
+		"the program made the syscall "+call+", which failed: raftcheck does not simulate it")
 	return fromErrno(errno)
 }
 

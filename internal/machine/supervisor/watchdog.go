@@ -142,7 +142,7 @@ func (t *thread) onWatchdogTick() {
 
 	if w.asleep > maxKernelSleep {
 		t.sup.exitUnsupported(fmt.Sprintf(
-			"thread %q has waited in the kernel after the call %s, where raftcheck cannot hold it",
+			"thread %q blocked in the kernel after calling %s, where raftcheck cannot control it",
 			t.name, t.syscallName()))
 	}
 	if used >= w.nextInspection && !w.isSingleStepping() {
@@ -190,8 +190,8 @@ func (t *thread) handleWatchdogStop(request uintptr) (paused bool) {
 		w.pausePoint = nil
 		return false
 	}
-	devices.ReportLimit(protocol.Preempted, fmt.Sprintf("thread %q ran for seconds without a system call, "+
-		"so raftcheck paused it. Such a run is slow, and may not repeat\n%s", t.name, t.stackTrace()))
+	devices.ReportLimit(protocol.Preempted, fmt.Sprintf("thread %q was paused after spinning for seconds without a "+
+		"syscall, so the run may not be reproducible\n%s", t.name, t.stackTrace()))
 	t.pause()
 	return true
 }

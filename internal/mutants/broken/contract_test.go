@@ -36,7 +36,7 @@ var liveness = []bug{
 		property: rules.CommitLiveness,
 		says: []string{
 			`no command was applied by 3 of 3 replicas within 15s`,
-			`accepted it at index \d+ in term \d+, and 0 replicas have applied up to there`,
+			`accepted it at index \d+ in term \d+, and 0 replicas have applied up to that index`,
 			`replica 0 index 0; replica 1 index 0; replica 2 index 0`,
 		},
 	},
@@ -49,7 +49,7 @@ var liveness = []bug{
 			return []raftiface.ApplyMsg{msg}
 		}),
 		property: rules.CatchUpLiveness,
-		says:     []string{`and 2 replicas have applied up to there`, `replica 2 index 0`},
+		says:     []string{`and 2 replicas have applied up to that index`, `replica 2 index 0`},
 	},
 }
 

@@ -53,10 +53,10 @@ func TestExact(t *testing.T) {
 		property: rules.ContractStuck,
 		says: []string{
 			`of replica \d was called at \d+\.\d+s and has not returned after 5s`,
-			`a mutex is held since Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), ` +
+			`a mutex has been held since Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), ` +
 				`called by \S*Start \(.*\n  a goroutine has waited for it for \S+s in Lock in \S*crosswise\S* ` +
 				`\(.*/exact_test\.go:\d+\), called by \S*GetState `,
-			`a mutex is held since Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), ` +
+			`a mutex has been held since Lock in \S*crosswise\S* \(.*/exact_test\.go:\d+\), ` +
 				`called by \S*GetState \(.*\n  a goroutine has waited for it for \S+s in Lock in \S*crosswise\S* ` +
 				`\(.*/exact_test\.go:\d+\), called by \S*Start `,
 		},

@@ -110,7 +110,7 @@ func TestLeaderWithoutMessages(t *testing.T) {
 	r, _ := gotest.RunSeed(t, impl, "broken", elects, 1)
 	require.NotNil(t, r.Failure, "the scenario passed")
 	require.Equal(t, rules.SharedState, r.Failure.Property)
-	require.Contains(t, r.Failure.Facts()[0], "the nodes have sent no message in the whole run")
+	require.Contains(t, r.Failure.Facts()[0], "the nodes sent no messages in the whole run")
 }
 
 // sharedMap is a service that is a map in memory. Its clients ask a server, and ignore the reply.

@@ -83,8 +83,8 @@ var waiting = []bug{
 			}}
 		},
 		property: rules.ContractStuck,
-		says: []string{`the run used \ds of processor time for 0\.\d+s of virtual time with \d+ events\nmost of ` +
-			`the time it is in .*broken\..*/waiting_test\.go:\d+\)`, `the replicas printed \d+ MiB`},
+		says: []string{`the run used \ds of CPU time for 0\.\d+s of virtual time with \d+ events\nmost of ` +
+			`the time is spent in .*broken\..*/waiting_test\.go:\d+\)`, `the replicas printed \d+ MiB`},
 	},
 	{
 		name: "two goroutines always wake each other", in: commits, hangs: true,
@@ -114,7 +114,7 @@ var waiting = []bug{
 		property: rules.ContractStuck,
 		says: []string{
 			`a goroutine blocks while it holds a mutex`,
-			`1 goroutine\(s\) wait for a mutex, for example in .*broken\..*locked\.\d \(.*/waiting_test\.go:\d+\)`,
+			`1 goroutine waiting for a mutex, for example in .*broken\..*locked\.\d \(.*/waiting_test\.go:\d+\)`,
 		},
 	},
 	{
@@ -138,7 +138,7 @@ var waiting = []bug{
 			}
 		},
 		property: rules.ContractStuck,
-		says: []string{`a goroutine blocks while it holds a mutex:\n  \d goroutine\(s\) wait for a mutex, ` +
+		says: []string{`a goroutine blocks while it holds a mutex:\n  \d goroutines? waiting for a mutex, ` +
 			`for example in .*broken`},
 	},
 	{
@@ -147,7 +147,7 @@ var waiting = []bug{
 			return breakage{run: func(r *Raft) { <-outside }}
 		},
 		property: rules.ContractStuck,
-		says: []string{`a goroutine waits for something that was created outside the test bubble`,
+		says: []string{`a goroutine is waiting for something that was created outside the test bubble`,
 			`in "chan receive" at .*broken.*waiting_test.go:\d+`},
 	},
 	{
@@ -162,7 +162,7 @@ var waiting = []bug{
 		},
 		property: rules.ContractStuck,
 		says: []string{
-			`a goroutine waits for I/O, which does not work in virtual time, in .*broken.*waiting_test.go:\d+`,
+			`a goroutine is waiting for I/O, which does not work in virtual time, in .*broken.*waiting_test.go:\d+`,
 		},
 	},
 	{
@@ -234,7 +234,7 @@ var waiting = []bug{
 			return breakage{run: func(*Raft) { select {} }}
 		},
 		property: rules.ContractLeak,
-		says: []string{`3 goroutine\(s\) are still running 10s after all replicas were killed, ` +
+		says: []string{`3 goroutines still running 10s after all replicas were killed, ` +
 			`for example in "select \(no cases\)" at .*broken.*waiting_test.go:\d+`},
 	},
 	{
@@ -247,14 +247,14 @@ var waiting = []bug{
 			}}
 		},
 		property: rules.ContractLeak,
-		says: []string{`12 goroutine\(s\) are still running 10s after all replicas were killed, ` +
+		says: []string{`12 goroutines still running 10s after all replicas were killed, ` +
 			`for example in "sleep" at .*broken.*waiting_test.go:\d+`},
 	},
 	{
 		name: "ignores Kill", in: commits,
 		broken:   func(raftiface.Env) breakage { return breakage{kill: func(*Raft) {}} },
 		property: rules.ContractLeak,
-		says: []string{`goroutine\(s\) are still running 10s after all replicas were killed, ` +
+		says: []string{`goroutines? still running 10s after all replicas were killed, ` +
 			`for example in "sync.Cond.Wait" at .*raft\.\(\*Raft\)\.nextApplyMsg \(.*/raft/apply\.go:\d+\)`},
 	},
 }

@@ -162,7 +162,7 @@ func TestAnswers(t *testing.T) {
 }
 
 // beyond matches mistakes that a schema cannot express.
-var beyond = regexp.MustCompile(`expected a command from an event start|interval \S+ is not below the election`)
+var beyond = regexp.MustCompile(`expected a command from a start event|interval \S+ is not below the election`)
 
 // decode returns the error that the code reports for an answer.
 func decode(line []byte, kind string) error {

@@ -19,7 +19,7 @@ func (f *Injector) CrashAtWrite(server, k int) {
 
 // SlowSyncs makes every fsync of a server take up to d, while its other threads keep running. A d of 0 heals the fault.
 func (f *Injector) SlowSyncs(server int, d time.Duration) {
-	text := fmt.Sprintf("syncs of server %d take up to %v", server, d)
+	text := fmt.Sprintf("fsyncs on server %d take up to %v", server, d)
 	if d == 0 {
 		text = fmt.Sprintf("the disk of server %d is fast again", server)
 	}
@@ -46,7 +46,7 @@ func (f *Injector) FreeDisk(server int) {
 
 // FailDisk makes the k-th write or sync of a server from now fail with EIO, counting from 1.
 func (f *Injector) FailDisk(server, k int) {
-	text := fmt.Sprintf("write or sync number %d of server %d from now will fail", k, server)
+	text := fmt.Sprintf("write or fsync number %d of server %d from now will fail", k, server)
 	f.injectIfUp(server, "fail-disk", text, func(*sim.Instance) {
 		f.countOnEffect(server)
 		f.cluster.Servers[server].Machine.FailDisk(k)

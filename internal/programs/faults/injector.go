@@ -56,7 +56,7 @@ func (f *Injector) HealMachines(keepDown ...int) {
 
 	for _, s := range f.cluster.Servers { // A correct program may refuse all work after a disk error.
 		if failed, _ := s.Machine.DiskErrors(); failed {
-			f.sim.Note("the operator restarts server %d, because its disk has returned an error", s.ID)
+			f.sim.Note("the operator restarts server %d, because its disk returned an error", s.ID)
 			f.cluster.KillOrReboot(s.Instance())
 		}
 	}

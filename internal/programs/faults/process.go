@@ -34,8 +34,8 @@ func (f *Injector) Shutdown(server int) {
 func (f *Injector) Upgrade(server int) {
 	f.sim.Require(f.cluster.Program.UpgradeFrom != "",
 		"the schedule upgrades a server, but %s is not set", f.cluster.Program.NameOf("Program.UpgradeFrom"))
-	version := cmp.Or(f.cluster.Program.Main, "the present version")
-	f.sim.Inject("upgrade", []int{server}, fmt.Sprintf("server %d gets %s", server, version), func() {
+	version := cmp.Or(f.cluster.Program.Main, "the current version")
+	f.sim.Inject("upgrade", []int{server}, fmt.Sprintf("server %d switches to %s", server, version), func() {
 		f.cluster.Servers[server].Upgrade()
 	})
 }

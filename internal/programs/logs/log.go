@@ -59,7 +59,7 @@ func (l *Log) lines() []line {
 
 	var gap []line
 	if l.dropped > 0 {
-		gap = []line{{at: l.tail[0].at, text: fmt.Sprintf("(raftcheck has dropped %d lines)", l.dropped)}}
+		gap = []line{{at: l.tail[0].at, text: fmt.Sprintf("(raftcheck dropped %d lines)", l.dropped)}}
 	}
 	return slices.Concat(l.head, gap, l.tail)
 }

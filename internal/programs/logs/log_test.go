@@ -15,7 +15,7 @@ func TestLogKeepsItsBeginningAndItsEnd(t *testing.T) {
 	lines := l.lines()
 	require.Len(t, lines, QuotedLines+1+maxTailBytes/1024)
 	require.Regexp(t, "^0 ", lines[0].text)
-	require.Equal(t, "(raftcheck has dropped 5900 lines)", lines[QuotedLines].text)
+	require.Equal(t, "(raftcheck dropped 5900 lines)", lines[QuotedLines].text)
 	require.Regexp(t, "^9999 ", lines[len(lines)-1].text)
 }
 

@@ -30,9 +30,9 @@ func quoteLine(l line) string {
 // Quote returns a paragraph of a report with the last lines of the named process.
 func Quote(process string, lines []string) string {
 	if len(lines) == 0 {
-		return process + " has printed nothing"
+		return process + " printed nothing"
 	}
-	return "the last output of " + process + ":\n" + strings.Join(lines, "\n")
+	return "last output from " + process + ":\n" + strings.Join(lines, "\n")
 }
 
 // First quotes the first lines of the log, except for those that are also among the last [QuotedLines].

@@ -124,7 +124,7 @@ func (c *Cluster) restartAfter(delay time.Duration, in *sim.Instance) {
 		if wasRestarted || c.sim.IsRetired(in.Node) || c.sim.HasEnded() || c.sim.IsStopping() {
 			return
 		}
-		c.sim.Note("server %d has exited, and is started again", in.Node)
+		c.sim.Note("server %d exited and is being restarted", in.Node)
 		c.sim.Guard(func() { c.sim.Boot(in.Node) })
 	})
 }

@@ -13,7 +13,7 @@ import (
 
 // RaiseTimeoutAdvice returns the advice for a run that has reached a limit on real time or CPU time.
 func (c *Cluster) RaiseTimeoutAdvice() string {
-	return "virtual time hardly advances while a process works, so it must sleep when it waits for something. " +
+	return "virtual time barely advances while a process computes, so the process must sleep when it waits. " +
 		"If it really needs this long, raise " + c.Program.NameOf("Options.WallTimeout")
 }
 
@@ -27,19 +27,19 @@ func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit)
 	case exit.Sanitizer != "":
 		return c.sanitizerFailure(process, exit.Sanitizer)
 	case exit.TooLarge:
-		f = c.LimitFailure(fmt.Sprintf("%s has taken more than %d GiB of memory, which is the most "+
-			"that a simulated machine has", process, machine.MaxMemory>>30))
+		f = c.LimitFailure(fmt.Sprintf("%s used more than %d GiB of memory, which is the limit for a simulated machine",
+			process, machine.MaxMemory>>30))
 	case exit.Overloaded != "":
 		return c.LimitFailure(exit.Overloaded, c.RaiseTimeoutAdvice())
 	case exit.Endless:
-		f = c.LimitFailure(process+" has run in a loop for seconds without waiting",
+		f = c.LimitFailure(process+" ran in a loop for seconds without blocking",
 			"raftcheck cannot tell an endless loop from a long computation. If this code does end, make it cheaper "+
 				"in the test")
 	case exit.Killed:
-		f = c.LimitFailure(fmt.Sprintf("a signal from outside of the test has ended %s with status %d, "+
+		f = c.LimitFailure(fmt.Sprintf("a signal from outside the test killed %s with status %d, "+
 			"perhaps because the host ran out of memory", process, exit.Status))
 	case exit.Hung:
-		f = c.LimitFailure(fmt.Sprintf("%s has not become idle within %v of real time",
+		f = c.LimitFailure(fmt.Sprintf("%s did not become idle within %v of real time",
 			process, c.IdleTimeout), c.RaiseTimeoutAdvice())
 	case exit.Crash != "":
 		f = c.sim.Failure(rules.NoPanic, process+" crashed: "+logs.Truncate(firstLine))

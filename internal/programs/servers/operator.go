@@ -81,7 +81,7 @@ func NewOperator(c *Cluster, pool *clients.Pool, newClient func() *OperatorClien
 
 // Remove queues the removal of a member. The server keeps running until the next probe.
 func (o *Operator) Remove(server int) {
-	o.enqueue(server, "remove", fmt.Sprintf("remove server %d from the members", server), func() {
+	o.enqueue(server, "remove", fmt.Sprintf("remove server %d from the cluster", server), func() {
 		if !o.canRemove(server) {
 			o.skip("remove", server)
 			return
@@ -92,7 +92,7 @@ func (o *Operator) Remove(server int) {
 
 // Destroy queues the permanent crash of a member, followed by its removal.
 func (o *Operator) Destroy(server int) {
-	o.enqueue(server, "destroy", fmt.Sprintf("destroy server %d, and remove it from the members", server), func() {
+	o.enqueue(server, "destroy", fmt.Sprintf("destroy server %d, and remove it from the cluster", server), func() {
 		quorumSurvives := o.cluster.FaultTolerance() > 0 && o.isStable()
 		if !quorumSurvives || !o.canRemove(server) {
 			o.skip("remove", server)
@@ -100,7 +100,7 @@ func (o *Operator) Destroy(server int) {
 		}
 
 		o.sim.SetRetired(server, true)
-		o.sim.Note("server %d is gone for ever", server)
+		o.sim.Note("server %d is gone forever", server)
 		o.recordEvent(server, "was destroyed")
 		o.cluster.Servers[server].Instance().Crash()
 		o.remove(server)
@@ -109,7 +109,7 @@ func (o *Operator) Destroy(server int) {
 
 // Join queues the start of a server with an empty disk, and its addition to the members.
 func (o *Operator) Join(server int) {
-	o.enqueue(server, "join", fmt.Sprintf("add server %d to the members", server), func() {
+	o.enqueue(server, "join", fmt.Sprintf("add server %d to the cluster", server), func() {
 		if !o.canAdd(server) {
 			o.skip("add", server)
 			return
@@ -266,7 +266,7 @@ func (o *Operator) requestUntilDone(change Change, server int) {
 		case !supported: // The server joins by itself, and nothing shows when.
 			return
 		case ok:
-			o.sim.Note("%s of server %d has succeeded", change, server)
+			o.sim.Note("%s of server %d succeeded", change, server)
 			o.recordEvent(server, event)
 			return
 		}
@@ -291,7 +291,7 @@ func (o *Operator) FinishChanges() {
 		s.setMayExit(isRetired)
 
 		if isRetired && o.sim.IsUp(s.ID) {
-			o.sim.Note("the operator ends server %d", s.ID)
+			o.sim.Note("the operator stops server %d", s.ID)
 			s.keepPower()
 			s.Instance().End()
 		}
@@ -379,5 +379,5 @@ func (o *Operator) DescribeChanges(until time.Duration) []string {
 		return nil
 	}
 	first := raftiface.AllVoters(o.cluster.InitialSize).Voters
-	return []string{fmt.Sprintf("the first members were %v, and then:%s", first, text)}
+	return []string{fmt.Sprintf("the initial members were %v, and then:%s", first, text)}
 }

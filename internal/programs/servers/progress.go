@@ -24,7 +24,7 @@ type progressWait struct {
 func (c *Cluster) AwaitSyncs(server, n int, within time.Duration) {
 	remaining, wasUp := c.awaitProgress(server, progress{syncs: n}, within)
 	if wasUp {
-		c.sim.Note("server %d has synced %d time(s) meanwhile", server, n-remaining.syncs)
+		c.sim.Note("fsyncs on server %d in the meantime: %d", server, n-remaining.syncs)
 	}
 }
 
@@ -32,7 +32,7 @@ func (c *Cluster) AwaitSyncs(server, n int, within time.Duration) {
 func (c *Cluster) AwaitData(server, n int, within time.Duration) {
 	remaining, wasUp := c.awaitProgress(server, progress{bytes: n}, within)
 	if wasUp {
-		c.sim.Note("server %d has received %d bytes meanwhile", server, n-remaining.bytes)
+		c.sim.Note("server %d has received %d bytes in the meantime", server, n-remaining.bytes)
 	}
 }
 

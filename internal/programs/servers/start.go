@@ -74,7 +74,7 @@ func (c *Cluster) RunInit(server int) (ok bool) {
 	c.sim.Boot(server)
 	exited := c.sim.Until(c.LivenessTimeout(), s.Instance().IsDown)
 	if !exited {
-		what := fmt.Sprintf("the init command did not exit within %v", c.LivenessTimeout())
+		what := sim.Sprintf("the init command did not exit within %v", c.LivenessTimeout())
 		c.sim.Step()
 		stacks := s.Machine.Stacks()
 		c.sim.Step()

@@ -38,7 +38,9 @@ func (v *Validator) Probe(guarantees []sim.Guarantee) {
 
 		v.sim.RestartAll()
 		v.AwaitMembershipChanges()
-		v.sim.TimeRecovery("each server was back", nil, v.cluster.RecoveryTime(), func() { v.awaitRecovery(client) })
+		v.sim.TimeRecovery("every server had recovered", nil, v.cluster.RecoveryTime(), func() {
+			v.awaitRecovery(client)
+		})
 		v.operator.FinishChanges()
 		v.checkRecentKeys(client)
 		v.workload.ResumeClients()
@@ -79,7 +81,7 @@ func (v *Validator) AwaitMembershipChanges() {
 		}
 		advanced := v.sim.Until(v.timeout(), func() bool { return v.operator.PendingChanges() < pending })
 		if !advanced {
-			v.failLiveness("%s has failed for %v after the faults stopped", v.operator.Activity(), v.timeout())
+			v.failLiveness("%s kept failing for %v after the faults stopped", v.operator.Activity(), v.timeout())
 		}
 	}
 }
@@ -89,7 +91,7 @@ func (v *Validator) awaitRecovery(client *workload.Client) {
 	v.sim.RestartAll()
 	v.workload.RecordHealing()
 	if _, unmet := v.awaitWrites(client, v.cluster.IntactIDs()); unmet != "" {
-		v.failLiveness("no server has %s within %v after the faults stopped", unmet, v.timeout())
+		v.failLiveness("no server %s within %v after the faults stopped", unmet, v.timeout())
 	}
 
 	for _, i := range v.cluster.IntactIDs() {
@@ -101,7 +103,7 @@ func (v *Validator) awaitRecovery(client *workload.Client) {
 
 		answered := client.Retry(v.timeout(), func() bool { return client.GetProbeKey(i) })
 		if !answered {
-			v.failLiveness("server %d has not answered %s within %v after the faults stopped",
+			v.failLiveness("server %d did not answer %s within %v after the faults stopped",
 				i, client.DescribeRead(workload.ProbeKey), v.timeout())
 		}
 	}
@@ -114,7 +116,7 @@ func (v *Validator) checkMinorities(client *workload.Client) {
 	minoritySize := v.cluster.FaultTolerance()
 	if minoritySize <= 0 {
 		if len(members) < v.cluster.InitialSize {
-			v.sim.NoteNotReached(fmt.Sprintf("only the members %v were left, which cannot spare a server", members))
+			v.sim.NoteNotReached(fmt.Sprintf("only members %v were left, too few to tolerate a failure", members))
 		}
 		return
 	}
@@ -237,8 +239,8 @@ func (v *Validator) requireMajority(
 		unmet = v.awaitReads(client, majority, lastWrite.Server, keys)
 	}
 	if unmet != "" {
-		v.failLiveness("none of the servers %v has %s within %v while the servers %v were away. "+
-			"They are a majority, and there was no other fault", majority, unmet, v.timeout(), minority)
+		v.failLiveness("none of the servers %v %s within %v while servers %v were unavailable. They are a majority, "+
+			"and there was no other fault", majority, unmet, v.timeout(), minority)
 	}
 	return lastWrite
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // checkRecentKeys reads back fresh keys that were written since the last probe. It cannot wait for the final reads,
@@ -117,10 +118,10 @@ func (v *Validator) compareCopy(client *workload.Client, server int, key string)
 	case !wasReread:
 		v.failUnansweredRead(clients.AnyServer, key)
 	case local.Failed:
-		v.failLiveness("server %d has not answered %s of key %s within %v after the faults stopped",
+		v.failLiveness("server %d did not answer %s of key %s within %v after the faults stopped",
 			server, v.cluster.Program.NameOf("GetLocal"), key, v.timeout())
 	default:
-		what := fmt.Sprintf("the own copy of server %d has %q for key %s, but %s returns %q. One of them is "+
+		what := sim.Sprintf("the local copy on server %d has %q for key %s, but %s returns %q. One of them is "+
 			"wrong: they have differed for %v without a fault",
 			server, local.Output.Value, key, v.cluster.Program.NameOf("Get"), want, v.timeout())
 		v.divergedServer = v.cluster.Servers[server]

@@ -53,7 +53,7 @@ func (v *Validator) Corrupt(victim int, kind disk.CorruptionKind) {
 	v.sim.Require(v.cluster.Program.DetectsCorruption,
 		"the schedule corrupts a file, but %s is not set", v.cluster.Program.NameOf("Program.DetectsCorruption"))
 	v.sim.Require(slices.Contains(v.cluster.MemberIDs(), victim) && v.canTolerate([]int{victim}),
-		"server %d is not a member that the cluster can spare, so its files were not corrupted", victim)
+		"server %d is not a member that the cluster can afford to lose, so its files were not corrupted", victim)
 
 	state := &v.corruption
 	if state.client == nil {
@@ -140,7 +140,7 @@ func (v *Validator) restartOthers(victim int) {
 	v.sim.Restart(others...)
 
 	if _, unmet := v.awaitWrites(v.corruption.client, others); unmet != "" {
-		v.failLiveness("none of the servers %v has %s within %v of their restart, while server %d was down. "+
+		v.failLiveness("none of the servers %v %s within %v of their restart, while server %d was down. "+
 			"They are a majority, and their files were not corrupted", others, unmet, v.timeout(), victim)
 	}
 	v.evidence.Outages++
@@ -262,7 +262,7 @@ func (v *Validator) checkVictimCopy(victim int, key string) (answered bool) {
 	value := local.Output.Value
 	wroteValue := func(op checker.Operation) bool { return op.Input.Key == key && op.Input.Value == value }
 	if value != "" && !slices.ContainsFunc(v.workload.Pool.Recorder.History(), wroteValue) {
-		what := fmt.Sprintf("the local copy of server %d has %q for key %s, which no client has written",
+		what := fmt.Sprintf("the local copy on server %d has %q for key %s, which no client has written",
 			victim, value, key)
 		v.divergedServer = v.cluster.Servers[victim]
 		v.sim.Fail(rules.EqualCopies, what, v.divergedServer.QuoteLog(v.sim.Now()))
@@ -286,7 +286,7 @@ func (v *Validator) describeCorruptions(failedAt time.Duration) (causes []string
 	for _, s := range v.cluster.Servers {
 		for _, c := range slices.Backward(s.Status().Corruptions) {
 			if c.At <= failedAt {
-				causes = append(causes, fmt.Sprintf("a file of server %d was corrupted at %.6fs: %v",
+				causes = append(causes, fmt.Sprintf("a file on server %d was corrupted at %.6fs: %v",
 					s.ID, c.At.Seconds(), c.Corruption))
 			}
 		}

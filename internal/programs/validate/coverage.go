@@ -17,7 +17,7 @@ func (v *Validator) requireEachKindOfWrite(client *workload.Client) {
 	unproven, _ := v.workload.Pool.UnprovenWrites()
 	for _, op := range unproven {
 		if ok := client.Repeat(op.Input, v.timeout()); !ok {
-			v.failLiveness("each %s has returned an error, also for %v after the faults stopped",
+			v.failLiveness("every %s returned an error, even for %v after the faults stopped",
 				v.cluster.Program.NameOf(clients.FunctionOf(op.Input.Kind)), v.timeout())
 		}
 	}
@@ -29,7 +29,7 @@ func (v *Validator) requireModelOperation(client *workload.Client) {
 		return
 	}
 	if ok := client.Retry(v.timeout(), client.DoModelOperation); !ok {
-		v.failLiveness("each Do has returned an error for %v after the faults stopped", v.timeout())
+		v.failLiveness("every Do returned an error for %v after the faults stopped", v.timeout())
 	}
 }
 
@@ -56,8 +56,8 @@ func (v *Validator) retryAdminOperation(name string) {
 		return client.RunAdminOperation(targets.current(), name)
 	})
 	if !succeeded {
-		v.sim.NoteNotReached(fmt.Sprintf("%s has never succeeded", name))
-		v.notes = append(v.notes, fmt.Sprintf("in a run, %s has not even succeeded without faults. %s",
+		v.sim.NoteNotReached(fmt.Sprintf("%s never succeeded", name))
+		v.notes = append(v.notes, fmt.Sprintf("in one run, %s never succeeded, even without faults. %s",
 			name, v.describeLastError(began)))
 	}
 }
@@ -73,8 +73,8 @@ func (v *Validator) requireVisibleLeader() {
 		return ok
 	})
 	if !found {
-		v.sim.Fail(rules.ContractProgram, fmt.Sprintf("the faults could not aim at the leader: although the cluster "+
-			"accepts writes, %s has not returned true within %v for any server. Fix it, or leave it out",
+		v.sim.Fail(rules.ContractProgram, fmt.Sprintf("the faults could not target the leader: although the cluster "+
+			"accepts writes, %s did not return true within %v for any server. Fix it, or leave it out",
 			v.cluster.Program.NameOf("IsLeader"), workload.IsLeaderTimeout))
 	}
 }
@@ -94,7 +94,7 @@ func (v *Validator) UseLargeValues(size int) {
 		}
 
 		if _, ok := client.ReadEach([]string{input.Key}, clients.AnyServer, v.timeout()); !ok {
-			f := v.diagnoseLiveness("a server has accepted a value of %d bytes, but each read of it has failed for %v",
+			f := v.diagnoseLiveness("a server accepted a value of %d bytes, but reads of it kept failing for %v",
 				size, v.timeout())
 			f.Causes = append(f.Causes, "if the program or its client supports only smaller values, set "+
 				v.cluster.Program.NameOf("Program.MaxValueSize"))
@@ -104,7 +104,7 @@ func (v *Validator) UseLargeValues(size int) {
 		return
 	}
 
-	v.sim.NoteNotReached(fmt.Sprintf("no server has accepted a value of %d bytes", size))
-	v.notes = append(v.notes, fmt.Sprintf("no server has accepted a value of %d bytes. If the program has a lower "+
+	v.sim.NoteNotReached(fmt.Sprintf("no server accepted a value of %d bytes", size))
+	v.notes = append(v.notes, fmt.Sprintf("no server accepted a value of %d bytes. If the program has a lower "+
 		"limit, set %s. %s", size, v.cluster.Program.NameOf("Program.MaxValueSize"), v.describeLastError(began)))
 }

@@ -25,8 +25,8 @@ func (v *Validator) describeErrors(since time.Duration) string {
 
 	text := "the client returned these errors:"
 	for _, e := range entries[:min(len(entries), maxListedErrors)] {
-		text += fmt.Sprintf("\n  for server %d, %d time(s) until %.3fs: %s",
-			e.Server, e.Count, e.LastAt.Seconds(), logs.Truncate(e.Text))
+		text += fmt.Sprintf("\n  for server %d, %s, last at %.3fs: %s",
+			e.Server, describeTimes(e.Count), e.LastAt.Seconds(), logs.Truncate(e.Text))
 	}
 	return text
 }
@@ -64,4 +64,12 @@ func errorTexts(entries []workload.ErrorEntry) (texts []string) {
 		texts = append(texts, e.Text)
 	}
 	return texts
+}
+
+// describeTimes says how often something happened, such as "1 time" or "2 times".
+func describeTimes(n int) string {
+	if n == 1 {
+		return "1 time"
+	}
+	return fmt.Sprintf("%d times", n)
 }

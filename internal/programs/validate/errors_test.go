@@ -19,7 +19,7 @@ func TestErrorsThatDifferInAPortAreListedOnce(t *testing.T) {
 	}
 	v.clientErrors().Add(0, "status 503", 0)
 	require.Equal(t, `the client returned these errors:
-  for server 0, 2 time(s) until 0.000s: read 127.0.1.4:34321: timeout
-  for server 0, 1 time(s) until 0.000s: status 500
-  for server 0, 1 time(s) until 0.000s: status 503`, v.describeErrors(0))
+  for server 0, 2 times, last at 0.000s: read 127.0.1.4:34321: timeout
+  for server 0, 1 time, last at 0.000s: status 500
+  for server 0, 1 time, last at 0.000s: status 503`, v.describeErrors(0))
 }

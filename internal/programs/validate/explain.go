@@ -165,13 +165,13 @@ func lossesToQuote(losses []servers.Loss, failed rules.Property, from time.Durat
 }
 
 func describeLoss(s *servers.Server, loss servers.Loss, within scope) string {
-	text := fmt.Sprintf("the power of server %d failed at %.6fs, and it lost\n  %s",
+	text := fmt.Sprintf("server %d lost power at %.6fs, which discarded\n  %s",
 		s.ID, loss.At.Seconds(), strings.Join(loss.Lines, "\n  "))
 
 	status := s.Status()
 	lastWasHarmless := status.Losses[len(status.Losses)-1].At < status.LostPowerAt
 	if within.from == 0 && lastWasHarmless && within.includes(status.LostPowerAt) {
-		return fmt.Sprintf("the power of server %d last failed at %.6fs, and it lost nothing then. Earlier, %s",
+		return fmt.Sprintf("server %d last lost power at %.6fs, which discarded nothing. Earlier, %s",
 			s.ID, status.LostPowerAt.Seconds(), text)
 	}
 	return text

@@ -10,6 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // AwaitSetUp calls [programiface.Connection.SetUp] at the started servers in turn, until it succeeds.
@@ -40,7 +41,7 @@ func (v *Validator) AwaitSetUp() {
 		if reply.NotSent {
 			function = "Connect"
 		}
-		v.failLiveness("%s has failed for %v after the servers started",
+		v.failLiveness("%s kept failing for %v after the servers started",
 			v.cluster.Program.NameOf(function), v.timeout())
 	}
 }
@@ -55,7 +56,7 @@ func (v *Validator) AwaitJoin(client *workload.Client, server int) {
 			return ok
 		})
 		if !joined {
-			v.failLiveness("%s of server %d has failed for %v", v.cluster.Program.NameOf("Join"), server, v.timeout())
+			v.failLiveness("%s of server %d kept failing for %v", v.cluster.Program.NameOf("Join"), server, v.timeout())
 		}
 		if !hasJoin { // The server joins by itself, and nothing shows when, so wait for half the time of an election.
 			v.sim.Sleep(v.cluster.Election / 2)
@@ -68,7 +69,7 @@ func (v *Validator) AwaitJoin(client *workload.Client, server int) {
 func (v *Validator) AwaitFormation(client *workload.Client) {
 	writeBegan := v.awaitFirstWrite(client, "after the servers started")
 	if !v.cluster.WasReachedByClient() {
-		v.sim.Fail(rules.ContractProgram, "the client has acknowledged a write, but no server has got any data from it")
+		v.sim.Fail(rules.ContractProgram, "the client acknowledged a write, but no server received any data from it")
 	}
 	v.awaitReplication(client, writeBegan)
 }
@@ -89,12 +90,12 @@ func (v *Validator) awaitFirstWrite(client *workload.Client, when string) (began
 
 	if !wasRead {
 		// Describe the failure first, so that it does not include the requests of the next check.
-		f := v.diagnoseLiveness("no server has answered %s within %v %s", client.DescribeRead(""), v.timeout(), when)
+		f := v.diagnoseLiveness("no server answered %s within %v %s", client.DescribeRead(""), v.timeout(), when)
 		v.checkGetOfMissingKey(client)
 		v.sim.FailWith(f)
 	}
 	if !wasWritten {
-		v.failLiveness("no server has accepted a write within %v %s", v.timeout(), when)
+		v.failLiveness("no server accepted a write within %v %s", v.timeout(), when)
 	}
 	return began
 }
@@ -150,8 +151,8 @@ func (v *Validator) awaitReplication(client *workload.Client, since time.Duratio
 		return
 	}
 
-	f := v.sim.Failure(rules.ContractProgram, fmt.Sprintf("the servers are not one cluster: a write has succeeded, "+
-		"but the servers %v have got no data from any other server for %v", isolated, v.timeout()))
+	f := v.sim.Failure(rules.ContractProgram, sim.Sprintf("the servers are not one cluster: a write succeeded, "+
+		"but servers %v received no data from any other server for %v", isolated, v.timeout()))
 	addresses := "Node.Hosts or Node.List"
 	if v.cluster.Program.IsYAMLTest {
 		addresses = "{{.Hosts}} or {{.List}}"
@@ -186,8 +187,8 @@ func (v *Validator) FindSilentServers(client *workload.Client) {
 		})
 	}
 	if i := slices.IndexFunc(silent, isComputing); i >= 0 {
-		what := fmt.Sprintf("server %d has computed for seconds without waiting, and has not "+
-			"answered within %v. That may be due to the speed of this host", silent[i], v.timeout())
+		what := sim.Sprintf("server %d computed for seconds without blocking, and did not answer within %v. "+
+			"That may be due to the speed of this host", silent[i], v.timeout())
 		v.sim.FailWith(v.cluster.LimitFailure(what))
 	}
 

@@ -26,7 +26,7 @@ func newViolation(property rules.Property, c *checker.Contradiction) violation {
 func (v *Validator) CheckHistory(r *rules.Result) {
 	defer func() {
 		if value := recover(); value != nil {
-			what := fmt.Sprint("the check of the history panicked: ", value)
+			what := fmt.Sprint("the history check panicked: ", value)
 			r.Failure = &rules.Failure{Property: rules.Harness, What: []string{what}, Detail: string(debug.Stack())}
 		}
 	}()

@@ -9,6 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 // failLiveness fails the run because the cluster does not answer. It does not return.
@@ -28,7 +29,7 @@ func (v *Validator) diagnoseLiveness(format string, args ...any) rules.Failure {
 	}
 	v.sim.Step()
 
-	f := v.sim.Failure(rules.ServiceLiveness, fmt.Sprintf(format, args...))
+	f := v.sim.Failure(rules.ServiceLiveness, sim.Sprintf(format, args...))
 	f.Detail += stacks.String()
 	f.Causes = append(f.Causes, v.describeDownServers()...)
 
@@ -65,7 +66,7 @@ func (v *Validator) describeDownServers() (causes []string) {
 		startedRecently := v.sim.Now()-status.StartedAt < 2*servers.RestartDelay(exits)
 		switch {
 		case exits > 1 && startedRecently:
-			causes = append(causes, fmt.Sprintf("server %d has exited after each of its last %d starts", i, exits))
+			causes = append(causes, fmt.Sprintf("server %d exited after each of its last %d starts", i, exits))
 		case s.HasStarted() && !v.sim.IsUp(i) && !v.sim.IsRetired(i):
 			causes = append(causes, fmt.Sprintf("server %d is not running", i))
 		}

@@ -81,12 +81,12 @@ func partition(model porcupine.Model, ops []porcupine.Operation) ([][]porcupine.
 
 	returned := slices.Concat(parts...)
 	if len(returned) < len(ops) {
-		what := fmt.Sprintf("Model.Partition has returned %d of %d operations, want all", len(returned), len(ops))
+		what := fmt.Sprintf("Model.Partition returned %d of %d operations, want all", len(returned), len(ops))
 		return nil, &rules.Failure{Property: rules.ContractProgram, What: []string{what}}
 	}
 	for _, op := range returned {
 		if _, ok := op.Metadata.(*checker.Operation); !ok {
-			what := "Model.Partition has changed the Metadata of an operation. Return the operations as they are"
+			what := "Model.Partition changed the Metadata of an operation. Return the operations as they are"
 			return nil, &rules.Failure{Property: rules.ContractProgram, What: []string{what}}
 		}
 	}
@@ -111,7 +111,7 @@ func checkPartition(model porcupine.Model, part []porcupine.Operation, h checker
 	case result.Verdict == checker.Undecided:
 		return &violation{Failure: undecidedFailure(part)}
 	case result.Verdict == checker.Malformed: // No recorded operation returns before its call.
-		what := "Model.Partition has changed the times of an operation. Return the operations as they are"
+		what := "Model.Partition changed the times of an operation. Return the operations as they are"
 		return &violation{Failure: rules.Failure{Property: rules.ContractProgram, What: []string{what}}}
 	default: // An empty partition is fine, because requireModelOperation has seen a result in some partition.
 		return nil
@@ -125,7 +125,7 @@ func undecidedFailure(part []porcupine.Operation) rules.Failure {
 			unknown++
 		}
 	}
-	what := fmt.Sprintf("Porcupine has not decided within %d steps. Of %d operations, %d have an unknown outcome. "+
+	what := fmt.Sprintf("Porcupine could not decide within %d steps. Of %d operations, %d have an unknown outcome. "+
 		"Return programiface.ErrRefused where that is true, or set Model.Partition and Model.Hash",
 		checker.MaxModelSteps, len(part), unknown)
 	return rules.Failure{Property: rules.Undecided, What: []string{what}}

@@ -76,8 +76,8 @@ func (v *Validator) awaitReconnect(client *workload.Client, connection machine.C
 	}
 
 	describe := func() string {
-		return fmt.Sprintf("none of the servers %v has %s within %v after one %v went silent. "+
-			"They are a majority, and all other connections between them work, including new ones",
+		return fmt.Sprintf("none of the servers %v %s within %v after one %v went silent. They are a majority, "+
+			"and all other connections between them work, including new ones",
 			servers, unmet, (v.sim.Now() - begin).Round(time.Second), connection)
 	}
 	warning := describe()

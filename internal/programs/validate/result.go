@@ -44,13 +44,13 @@ func (v *Validator) missedTargetState() string {
 	traffic := v.workload.Stats()
 	switch {
 	case traffic.AimsAtAdmin && cluster.Interrupted == 0:
-		return "no crash hit a server during an operation of the administrator"
+		return "no crash hit a server during an administrative operation"
 	case changes.Requested > 0 && changes.Joined+changes.Left == 0:
-		return "each membership change was left out, because it would have been unsafe at its time"
+		return "every membership change was skipped, because it would have been unsafe at that point"
 	case v.cluster.Program.CorruptsFiles && !v.corruption.wasTested:
 		return "no corruption made the server exit, or hit a value that the server could then be asked for"
 	case traffic.HasBusyClients && traffic.BusyWrites == 0:
-		return "no write of the busy clients was acknowledged"
+		return "no background write was acknowledged"
 	case cluster.AwaitedProgress && !cluster.SyncedInCatchUp:
 		return "no server synced a file while it caught up"
 	case cluster.AwaitedProgress && v.cluster.Program.Decode != nil && cluster.Snapshots == 0:
@@ -74,7 +74,7 @@ func (v *Validator) hints(r *rules.Result) []string {
 	}
 	hints = append(hints, v.describeDecoding(r)...)
 	if v.operator.Stats().Skipped > 0 {
-		hints = append(hints, "a membership change was left out, because it would have been unsafe at that moment")
+		hints = append(hints, "a membership change was skipped, because it would have been unsafe at that moment")
 	}
 
 	copies := program.ReplicationFactor
@@ -88,7 +88,7 @@ func (v *Validator) hints(r *rules.Result) []string {
 	}
 
 	if v.cluster.Stats().RestartedOnExit {
-		hints = append(hints, fmt.Sprintf("a server exited by itself and was restarted, which %s allows",
+		hints = append(hints, fmt.Sprintf("a server exited on its own and was restarted, which %s allows",
 			program.NameOf("Program.RestartOnExit")))
 	}
 	return append(hints, v.cluster.Machines.Limits()...)
@@ -114,8 +114,8 @@ func (v *Validator) describeDecoding(r *rules.Result) []string {
 func (v *Validator) files() map[string][]byte {
 	lines := v.workload.Process.Log.All()
 	for _, e := range v.clientErrors().All() {
-		lines = append(lines, fmt.Sprintf("error for server %d, %d time(s) until %.6fs: %s",
-			e.Server, e.Count, e.LastAt.Seconds(), e.Text))
+		lines = append(lines, fmt.Sprintf("error for server %d, %s, last at %.6fs: %s",
+			e.Server, describeTimes(e.Count), e.LastAt.Seconds(), e.Text))
 	}
 	files := map[string][]byte{runfile.ClientLogName: []byte(strings.Join(lines, "\n") + "\n")}
 	if !v.config.Contents {

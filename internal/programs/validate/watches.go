@@ -54,7 +54,7 @@ func (v *Validator) putMarker(writer *workload.Client) (marker checker.Input, ok
 }
 
 func (v *Validator) failUnacceptedMarker() {
-	v.failLiveness("no server has accepted a write within %v after the faults stopped", v.timeout())
+	v.failLiveness("no server accepted a write within %v after the faults stopped", v.timeout())
 }
 
 // watchUntilMarker watches the given servers in turn until one delivers the marker. It returns that server and the
@@ -84,11 +84,11 @@ func (v *Validator) watchUntilMarker(
 
 	if !delivered {
 		if markerKeys != nil { // The checker ignores unknown keys, so it would check nothing.
-			v.sim.Fail(rules.ContractProgram, fmt.Sprintf("%s has delivered %v with the key %q. "+
+			v.sim.Fail(rules.ContractProgram, fmt.Sprintf("%s delivered %v with the key %q. "+
 				"Want the key that was written", v.cluster.Program.NameOf("Connection.Watch"), marker, markerKeys[0]))
 		}
-		v.failLiveness("no watch on %s has delivered %v within %v, although it was acknowledged and "+
-			"there was no fault", name, marker, v.timeout())
+		v.failLiveness("no watch on %s delivered %v within %v, although it was acknowledged and there was no fault",
+			name, marker, v.timeout())
 	}
 	return server, position
 }
@@ -122,8 +122,8 @@ func (v *Validator) checkLiveWatch(watcher, writer *workload.Client, server int,
 	if !wasAccepted {
 		v.failUnacceptedMarker()
 	}
-	v.failLiveness("for %v, no watch from position %d on server %d has delivered a write that came "+
-		"while it was open, although there was no fault", v.timeout(), from, server)
+	v.failLiveness("for %v, no watch from position %d on server %d delivered a write made while it was open, "+
+		"although there was no fault", v.timeout(), from, server)
 }
 
 // watchUntil watches a server until the deadline, and resumes the watch whenever it returns early.

@@ -46,7 +46,7 @@ func (cl *Client) generateModelInput() checker.Input {
 
 	encoded, err := encodeValue(cl.model.input)
 	if err != nil {
-		what := fmt.Sprint("Program.Generate has returned an input that cannot be sent: ", err)
+		what := fmt.Sprint("Program.Generate returned an input that cannot be sent: ", err)
 		w.sim.Fail(rules.ContractProgram, what)
 	}
 	cl.model.encodedInput = encoded

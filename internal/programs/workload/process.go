@@ -26,7 +26,7 @@ const (
 	// timeoutGrace is how long after its timeout the test still waits for a function that ignores its context.
 	timeoutGrace = 100 * time.Millisecond
 	// processName is the name of the client process in reports.
-	processName = "the process of the clients"
+	processName = "the client process"
 )
 
 // A Process is the test's handle on the client process, which calls the user's client on a simulated machine. For a Go
@@ -117,13 +117,13 @@ func (p *Process) call(cl *clients.Client, r request) Reply {
 	if !inTime {
 		reply.Failed = true
 		if !p.sim.IsStopping() {
-			reply.Error = "the function has not returned when its context ended"
+			reply.Error = "the function did not return when its context ended"
 		}
 	}
 	if reply.Goexit {
 		cl.Yield()
-		what := fmt.Sprintf("Connect or %s has ended its goroutine, as t.Fatal and require do. "+
-			"Return an error instead", r.Function)
+		what := fmt.Sprintf("Connect or %s exited its goroutine, as t.Fatal and require do. Return an error instead",
+			r.Function)
 		p.sim.Fail(rules.ContractProgram, what, logs.Quote(processName, p.lastLines()))
 	}
 
@@ -221,8 +221,9 @@ func (p *Process) exitFailure(exit machine.Exit) rules.Failure {
 		f.Property = rules.Harness
 	default:
 		f.Property = rules.ClientError
-		f.Causes = append(f.Causes, "this process is the test once more, on a simulated machine. The test must reach "+
-			"the same call of programtest.Run there, and cannot start programs or write files before it")
+		f.Causes = append(f.Causes, "this process is a second copy of the test, running on a simulated machine. The "+
+			"test must reach the same call of programtest.Run there, "+
+			"and cannot start programs or write files before it")
 	}
 	return f
 }

@@ -28,7 +28,7 @@ func ServeClients(p programiface.Program, fd uintptr) {
 	for {
 		r, err := readRequest(lines)
 		if err != nil {
-			panic(fmt.Sprint("raftcheck: read a request of the test: ", err))
+			panic(fmt.Sprint("raftcheck: read a request from the test: ", err))
 		}
 		go e.serve(r)
 	}
@@ -222,7 +222,7 @@ func (e *executor) invokeWatch(ctx context.Context, conn *programiface.Connectio
 func invokeDo(ctx context.Context, conn *programiface.Connection, r request, reply *Reply) error {
 	input, err := decodeValue(r.Encoded)
 	if err != nil {
-		reply.GobError = fmt.Sprint("the process of the clients cannot read an input of Program.Generate: ", err)
+		reply.GobError = fmt.Sprint("the client process cannot read an input of Program.Generate: ", err)
 		return nil
 	}
 
@@ -233,7 +233,7 @@ func invokeDo(ctx context.Context, conn *programiface.Connection, r request, rep
 
 	reply.Encoded, err = encodeValue(output)
 	if err != nil {
-		reply.GobError = fmt.Sprintf("Connection.Do has returned an output for %+v that cannot be sent: %v", input, err)
+		reply.GobError = fmt.Sprintf("Connection.Do returned an output for %+v that cannot be sent: %v", input, err)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (w *Workload) StartBusyClients(n int) {
 // PauseClients pauses the busy clients until the next probe, so that a long outage adds few operations to the history.
 func (w *Workload) PauseClients() {
 	w.sim.Step()
-	w.sim.Note("the busy clients rest")
+	w.sim.Note("the background clients pause")
 	w.Pool.SetPaused(true)
 }
 
@@ -163,7 +163,7 @@ func (w *Workload) Load(n, valueBytes int, within time.Duration) {
 	w.sim.Note("%d new keys are written", written)
 	w.loadedKeys = append(w.loadedKeys, l.keys...)
 	if written < min(n, sufficientLoad) {
-		w.sim.NoteNotReached(fmt.Sprintf("the program has accepted only %d of %d new keys in %v", written, n, within))
+		w.sim.NoteNotReached(fmt.Sprintf("the program accepted only %d of %d new keys in %v", written, n, within))
 	}
 }
 

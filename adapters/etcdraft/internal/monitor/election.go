@@ -24,11 +24,11 @@ func (n *Node) checkRole(t *transition) {
 			"StepDownOnRemoval deposes a leader that is no longer a voter")
 	case t.heardLeader():
 		n.require(lead == t.input.GetFrom() && t.after.RaftState == raft.StateFollower,
-			"a node follows the leader that it hears")
+			"a node follows the leader that it hears from")
 	case t.got(raftpb.MsgForgetLeader) && n.config.ReadOnlyOption != raft.ReadOnlyLeaseBased:
 		n.require(lead == raft.None, "ForgetLeader leaves a follower without a leader")
 	case !t.keepsTerm():
-		n.require(lead == raft.None, "a node in a new term knows no leader until it hears one")
+		n.require(lead == raft.None, "a node in a new term knows no leader until it hears from one")
 	case t.after.RaftState != t.before.RaftState:
 		n.expect(lead == raft.None, "a node that campaigns or steps down forgets the leader")
 	default:
@@ -96,16 +96,17 @@ func (n *Node) checkCampaign(t *transition) {
 			n.require(isEligible, "only a voter that has applied all committed membership changes campaigns")
 			n.require(n.timers.unheard >= n.config.ElectionTick, "a node waits for ElectionTick before it campaigns")
 			n.expect(n.timers.quiet >= n.config.ElectionTick, "a vote, a new role or a new term restarts the timeout")
-			n.require(t.keepsTerm() == n.config.PreVote, "a timeout starts a pre-vote exactly if PreVote is set")
+			n.require(t.keepsTerm() == n.config.PreVote, "a timeout starts a pre-vote if and only if PreVote is set")
 		}
 	case t.got(raftpb.MsgTimeoutNow) && t.before.RaftState == raft.StateFollower:
 		n.require((t.after.RaftState == raft.StateCandidate) == isEligible,
-			"MsgTimeoutNow starts an election exactly on a voter that has applied all committed membership changes")
+			"MsgTimeoutNow starts an election if and only if the node is a voter that has applied all committed "+
+				"membership changes")
 	}
 	for _, m := range t.sent {
 		if m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote {
 			n.require(isTransfer(m) == t.got(raftpb.MsgTimeoutNow),
-				"exactly the vote requests of a leadership transfer override a live leader")
+				"a vote request overrides a live leader if and only if it is part of a leadership transfer")
 		}
 	}
 
@@ -148,7 +149,7 @@ func (n *Node) checkDefeat(t *transition) {
 		hasLost = hasLost || rejections > 0 && 2*rejections >= len(voters)
 	}
 	n.expect((t.after.RaftState == raft.StateFollower) == hasLost,
-		"a candidate becomes a follower exactly if too many voters reject it")
+		"a candidate becomes a follower if and only if too many voters reject it")
 }
 
 func (n *Node) mayCampaign(s *state) bool {

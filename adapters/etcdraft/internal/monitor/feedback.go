@@ -17,7 +17,7 @@ func (n *Node) checkFeedback(t *transition, before, after *member) {
 	case t.got(raftpb.MsgHeartbeatResp) && before.State != tracker.StateSnapshot:
 		mayLag := before.Match < t.before.lastIndex || before.State == tracker.StateProbe
 		n.expect(t.replicates() == mayLag || n.isCompacted(after.Next),
-			"a heartbeat reply resumes replication exactly if the follower may lag")
+			"a heartbeat reply resumes replication if and only if the follower may lag")
 
 	case t.got(raftpb.MsgUnreachable) && before.State == tracker.StateReplicate:
 		n.expect(after.State == tracker.StateProbe && after.Next == after.Match+1,
@@ -59,7 +59,7 @@ func (n *Node) checkRejection(t *transition, before, after *member) {
 	}
 
 	n.expect(t.replicates() == isCurrent || n.isCompacted(after.Next),
-		"a leader retries after a rejection exactly if that is not outdated")
+		"a leader retries after a rejection if and only if it is not outdated")
 	if isCurrent && !n.isCompacted(probe+1) {
 		n.expect(after.State == tracker.StateProbe && after.Next == probe+1,
 			"after a rejection, the leader probes the last entry that can match")
@@ -88,6 +88,7 @@ func (n *Node) checkAcknowledgement(t *transition, before, after *member) {
 		n.expect(t.replicates(), "a follower that has missed a commit learns of it with its next acknowledgement")
 	}
 	if reply := t.reply(raftpb.MsgApp); reply != nil && *told == commit {
-		n.expect(len(reply.GetEntries()) > 0, "an acknowledgement causes no message without news")
+		n.expect(len(reply.GetEntries()) > 0, "an acknowledgement triggers a message only if there is "+
+			"something new to send")
 	}
 }

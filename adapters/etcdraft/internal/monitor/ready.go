@@ -31,11 +31,11 @@ func (n *Node) recordWrites(ready raft.Ready) {
 // checkStates checks that a Ready reports exactly what has changed.
 func (n *Node) checkStates(t *transition, ready raft.Ready) {
 	softChanged := t.before.SoftState != t.after.SoftState
-	n.require((ready.SoftState != nil) == softChanged, "a Ready has a SoftState exactly if that has changed")
+	n.require((ready.SoftState != nil) == softChanged, "a Ready has a SoftState if and only if it has changed")
 
 	voteChanged := !t.keepsTerm() || t.before.GetVote() != t.after.GetVote()
 	hardChanged := voteChanged || t.before.GetCommit() != t.after.GetCommit()
-	n.require((ready.HardState != nil) == hardChanged, "a Ready has a HardState exactly if that has changed")
+	n.require((ready.HardState != nil) == hardChanged, "a Ready has a HardState if and only if it has changed")
 	if voteChanged || len(ready.Entries) > 0 {
 		n.require(ready.MustSync, "MustSync is set for a new term, vote or entry")
 	} else if raft.IsEmptySnap(ready.Snapshot) {

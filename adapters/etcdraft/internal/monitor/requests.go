@@ -51,7 +51,7 @@ func (n *Node) checkForwarding(t *transition) {
 
 	kind := t.input.GetType()
 	if t.after.Lead == raft.None || kind == raftpb.MsgProp && n.config.DisableProposalForwarding {
-		n.require(!t.sends(kind), "nothing is forwarded without a leader, or against DisableProposalForwarding")
+		n.require(!t.sends(kind), "nothing is forwarded without a leader, or if DisableProposalForwarding is set")
 		return
 	}
 	n.require(t.sentTo(t.after.Lead, kind) != nil, "a follower forwards requests to its leader")

@@ -182,7 +182,7 @@ func TestNoRaft(t *testing.T) {
 		"-raft.artifacts", t.TempDir())
 	require.Equal(t, 1, exit, stderr)
 	require.Contains(t, stdout, " replay: go run "+project.Command+" replay ")
-	require.Regexp(t, `a mutex is held since Lock in \S*stuck\).GetState \(`+dir+`/raft_test.go:15\)`, stdout)
+	require.Regexp(t, `a mutex has been held since Lock in \S*stuck\).GetState \(`+dir+`/raft_test.go:15\)`, stdout)
 
 	binary := filepath.Join(dir, "exact.test")
 	exit, _, stderr = runExact(t, dir, "--", "go", "test", "-c", "-o", binary, ".")

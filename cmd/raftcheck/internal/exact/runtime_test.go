@@ -63,7 +63,8 @@ func TestExactManyMutexes(t *testing.T) {
 		}
 		go a.mu.Lock()
 		time.Sleep(time.Second)
-		require.Regexp(t, `^a mutex is held since Lock in \S*\(\*account\)\.lock `, bubble.Locks(time.Second)[0].Text)
+		require.Regexp(t, `^a mutex has been held since Lock in \S*\(\*account\)\.lock `,
+			bubble.Locks(time.Second)[0].Text)
 		a.mu.Unlock()
 	})
 }
@@ -90,7 +91,8 @@ func TestExactCopyOfALockedMutex(t *testing.T) {
 		reflect.ValueOf(b).Elem().Set(reflect.ValueOf(a).Elem()) // go vet refuses *b = *a
 		go b.lock()
 		time.Sleep(time.Second)
-		require.Regexp(t, `^a mutex is held since it was copied .*\n  a goroutine has waited .* in Lock in \S*\.lock `,
+		require.Regexp(t,
+			`^a mutex has been held since it was copied .*\n  a goroutine has waited .* in Lock in \S*\.lock `,
 			bubble.Locks(time.Second)[0].Text)
 		b.mu.Unlock()
 	})
@@ -195,7 +197,7 @@ func TestExactDeadlock(t *testing.T) {
 		all := bubble.Locks(time.Second)
 		require.Len(t, all, 2)
 		for _, lock := range all {
-			require.Regexp(t, `^a mutex is held since Lock in \S*exact\.\(\*account\)\.lock `+
+			require.Regexp(t, `^a mutex has been held since Lock in \S*exact\.\(\*account\)\.lock `+
 				`\(.*/runtime_test\.go:\d+\), called by \S*exact\.transfer \(.*/runtime_test\.go:\d+\)\n`+
 				`  a goroutine has waited for it for \S+s `+
 				`in Lock in \S*exact\.transfer \(.*/runtime_test\.go:\d+\)`, lock.Text)
@@ -234,7 +236,8 @@ func TestExactWaitingReaders(t *testing.T) {
 		time.Sleep(time.Second)
 		all := bubble.Locks(time.Second)
 		require.Len(t, all, 1)
-		require.Regexp(t, `^a mutex is held since RLock in \S*TestExactWaitingReaders\S* \(.*\)(, called by .*)?\n`+
+		require.Regexp(t, `^a mutex has been held since RLock in \S*TestExactWaitingReaders\S* `+
+			`\(.*\)(, called by .*)?\n`+
 			`  a goroutine has waited for it for \S+s `+
 			`in Lock in .*\n`+
 			`  2 goroutines have waited for it, the first for 1.001s, in RLock in [^\n]*$`, all[0].Text)

@@ -28,6 +28,6 @@ func minInt`), "-run", "chaos/")
 	for _, method := range []string{"GetState", "Start"} {
 		split := target
 		split.Env = append(slices.Clone(target.Env), "SPLIT="+method)
-		catch(t, split, "chaos/Ambush", `a delay fell inside this call of `+method+` on replica \d: .*relock`)
+		catch(t, split, "chaos/Ambush", `a delay occurred during this call to `+method+` on replica \d: .*relock`)
 	}
 }

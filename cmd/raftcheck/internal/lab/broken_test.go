@@ -27,11 +27,13 @@ var bugs = []bug{
 	{"vote forgotten", "election/VoteSurvivesCrash", `^One Vote across a crash$`, nil},
 	{"no up-to-date check", "election/LongerOlderLog", `^Election Restriction$`, nil},
 	{"mutex held across a send", "snapshot/InstallCrash", `^Stuck in .*raft\.go:\d+`,
-		[]string{`a mutex is held since Lock in .*applyLoop \(.*raft\.go:\d+\)\n *the holder waits in "chan send" at ` +
+		[]string{`a mutex has been held since Lock in .*applyLoop \(.*raft\.go:\d+\)\n` +
+			` *the holder is blocked in "chan send" at ` +
 			`.*applyLoop \(.*raft\.go:\d+\)\n *a goroutine has waited for it for .*s in Lock in .*Snapshot ` +
 			`\(.*raft\.go:\d+\)`}},
-	{"endless loop", "election/InitialElection", `^Stuck in .*applyLoop`, []string{`a mutex is held since Lock in ` +
-		`.*applyLoop \(.*raft\.go:\d+\)\n *the holder runs in a loop at .*raft\.has \(.*raft\.go:\d+\)`}},
+	{"endless loop", "election/InitialElection", `^Stuck in .*applyLoop`, []string{
+		`a mutex has been held since Lock in .*applyLoop \(.*raft\.go:\d+\)\n` +
+			` *the holder is looping at .*raft\.has \(.*raft\.go:\d+\)`}},
 	{"panic", "agreement/BasicAgree", `^Panic in .*Raft\)\.send \(raft\.go:\d+\)`,
 		[]string{`replica \d panicked: oh dear\n *in .*send`,
 			`the replica had a log of length 2 \(set at raft\.go:\d+\)`}},
@@ -45,8 +47,8 @@ var bugs = []bug{
 	{"two saves", "snapshot/EverySave", `^Snapshot Saved After Its State$`,
 		[]string{`the second one is in .*save .*\n *called by .*Snapshot`}},
 	{"no Unlock", "agreement/BasicAgree", `^Stuck in .*hold`,
-		[]string{`that function has returned without an Unlock`}},
-	{"retries", "kv/WaitingForSnapshot", `^Ignored Answer$`, []string{`with ErrNoKey 100 times, but the client asks`}},
+		[]string{`that function returned without an Unlock`}},
+	{"retries", "kv/WaitingForSnapshot", `^Ignored Answer$`, []string{`with ErrNoKey 100 times, but the client keeps`}},
 	{"first append", "kv/OneClient", `^Linearizability$`,
 		[]string{`no append has created a key in this run`}},
 	{"reordered commands", "kv/SnapshotsAndRestarts", `^Apply Order$`,
@@ -155,12 +157,12 @@ func TestBrokenRaftsFail(t *testing.T) {
 	target.Env = with("busy loop")
 	r, stdout = execute(t, target, "-run", "election/InitialElection")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
-	require.Regexp(t, `applyLoop \(.*raft\.go:\d+\) loops without a pause`, stdout)
+	require.Regexp(t, `applyLoop \(.*raft\.go:\d+\) is a busy loop`, stdout)
 
 	target.Env = with("no-op")
 	r, stdout = execute(t, target, "-run", "/(BasicAgree|Persist1|Install)$")
 	require.Contains(t, stdout, "at index 1 that was never passed to Start: the value <nil>")
-	require.Equal(t, 1, strings.Count(stdout, "such as the no-op"), stdout)
+	require.Equal(t, 1, strings.Count(stdout, "such as no-ops"), stdout)
 	require.Len(t, r.Runs, 3)
 	for _, run := range r.Runs {
 		require.Equal(t, run.Scenario == "BasicAgree", run.Failed(), stdout)

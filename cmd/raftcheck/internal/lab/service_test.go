@@ -25,7 +25,7 @@ func TestBrokenServicesFail(t *testing.T) {
 		{"repeats operations", "2024", "kvraft/server.go", "op.Number > s.Last[op.Client]", "op.Number > 0",
 			"kv/ConcurrentAppends", "took effect twice"},
 		{"forgets the snapshot", "2024", "kvraft/server.go", "	kv.restore(persister.ReadSnapshot())\n", "",
-			"kv/SnapshotsAndRestarts", "no message between the servers broke a rule of Raft"},
+			"kv/SnapshotsAndRestarts", "no message between the servers violated a Raft invariant"},
 		{"keeps old keys", "2024", "kvraft/server.go",
 			"kv.State = reflect.New(reflect.TypeOf(kv.State).Elem()).Interface().(State)",
 			"_ = reflect.TypeOf(kv.State)", "shards/MissedChanges",

@@ -130,7 +130,7 @@ func TestUserWithoutGo(t *testing.T) {
 	})
 	t.Run("a client without its server does not pass", func(t *testing.T) {
 		file := server + `client: {operations: [get, put], command: 'sed -u "s/,.*/}/"'}`
-		require.Contains(t, run(t, cli.NotChecked, file, noFaults), "no server has got any data from it")
+		require.Contains(t, run(t, cli.NotChecked, file, noFaults), "no server received any data from it")
 	})
 	t.Run("a script that never sleeps is named", func(t *testing.T) {
 		testenv.Slow(t, "needs seconds of CPU time")

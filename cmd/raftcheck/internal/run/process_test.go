@@ -148,8 +148,8 @@ func TestUnusablePrograms(t *testing.T) {
 			"-run Nonesuch matches no scenario; docs/scenarios.md lists them"},
 		{[]string{"--", "/nonesuch/node"}, "start the node /nonesuch/node: "},
 		{[]string{"--", "sh", "-c", "echo no such module >&2; exit 1"},
-			"event hello: expected a line, but its output ended\n" +
-				"the process ended by itself: exit status 1; its last lines on standard error:\n  no such module"},
+			"event hello: expected a line, but its output ended\nthe process exited on its own: exit status 1; " +
+				"its last lines on standard error:\n  no such module"},
 	} {
 		exit, stdout, stderr := command(t, c.args...)
 		require.Equal(t, cli.NotChecked, exit, "%s%s", stdout, stderr)
@@ -202,6 +202,6 @@ func TestKilledNode(t *testing.T) {
 		node := `while read -r line; do case $line in *hello*) echo '` + hello + `';; *) ` + end + `;; esac; done`
 		exit, stdout, stderr := testElection(t, []string{"--", "sh", "-c", node})
 		require.Equal(t, want, exit, "%s%s", stdout, stderr)
-		require.Contains(t, stdout, "the process ended by itself")
+		require.Contains(t, stdout, "the process exited on its own")
 	}
 }
