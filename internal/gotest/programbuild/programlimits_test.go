@@ -81,7 +81,7 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 	t.Run("a certificate for another day", func(t *testing.T) {
 		script := "echo 'x509: certificate has expired or is not yet valid'; exit 1"
 		r := storeRun{steps: noSteps}.on(t, afterScript(command, script, ""))
-		requireFailure(t, r, rules.ContractProgram, "clocks start on 2030-01-01.*-date")
+		requireFailure(t, r, rules.ContractProgram, "clocks start on 2030-01-01.*-raft.date")
 	})
 	t.Run("a certificate from the future, which the server rejects without a reason", func(t *testing.T) {
 		run := func(year int) *rules.Result {
@@ -90,8 +90,8 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 			p.Files = func(programiface.Node) map[string]string { return files }
 			return storeRun{steps: noSteps}.on(t, p)
 		}
-		requireFailure(t, run(2031), rules.ContractProgram, "cert.pem is not valid before 2031-01-01.*-date")
-		requireFailure(t, run(2029), rules.ServerError, "clocks start on 2030-01-01.*-date")
+		requireFailure(t, run(2031), rules.ContractProgram, "cert.pem is not valid before 2031-01-01.*-raft.date")
+		requireFailure(t, run(2029), rules.ServerError, "clocks start on 2030-01-01.*-raft.date")
 	})
 }
 
