@@ -199,7 +199,7 @@ func TestGate(t *testing.T) {
 		r := command(t, Main, "-run=election/")
 		require.Equal(t, cli.NotChecked, r.exit)
 		require.Contains(t, r.out, "-run election/: matches no scenario")
-		require.Contains(t, r.errors, ", only -run election/\n")
+		require.Contains(t, r.errors, ", only -run election/. Results: ")
 	})
 	t.Run("a pattern selects scenarios in some packages", func(t *testing.T) {
 		for _, pattern := range []string{"Commits", "own/Commits", "TestRaft/Commits"} {

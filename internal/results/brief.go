@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 // These limits apply to the notes of a brief summary.
@@ -67,9 +69,16 @@ func (r *Results) writeBriefNotes(w io.Writer) (more string) {
 	return more
 }
 
+// sourcePosition matches a position such as (/home/me/raft.go:12), whose directory alone could fill a line.
+var sourcePosition = regexp.MustCompile(`\(/[^()]*/([^/()]+:\d+)\)`)
+
 // shorten returns the beginning of a text as one line of at most width characters. An ellipsis marks a cut.
 func shorten(text string, width int) string {
 	const ellipsis = " ..."
+	if utf8.RuneCountInString(text) > width {
+		text = sourcePosition.ReplaceAllString(text, "($1)")
+	}
+
 	line, _, hasMoreLines := strings.Cut(text, "\n")
 	runes := []rune(line)
 	if !hasMoreLines && len(runes) <= width {

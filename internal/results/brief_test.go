@@ -59,3 +59,8 @@ func TestShortenedNotePointsToTheRest(t *testing.T) {
 	text := printedWith(t, PrintOptions{}, Line{Run: &Run{}}, Line{Note: "two\nlines"})
 	require.Contains(t, text, "Note: two ...\nAdd -v for the full notes.\n")
 }
+
+func TestLongPathDoesNotDisplaceItsNote(t *testing.T) {
+	note := "apply (" + strings.Repeat("/my lab", 20) + "/raft.go:12) spins"
+	require.Equal(t, "apply (raft.go:12) spins", shorten(note, maxNoteWidth))
+}

@@ -170,7 +170,7 @@ raftcheck.panel = (() => {
       ["■", "snapshot"],
       ["◆", "fault (the red ones suffice to cause the failure); on an operation, when it was first applied"],
       ["①", "facts that contradict each other"],
-      ["⁘", "when zoomed out, the start of each operation: refused, unknown outcome, or completed"],
+      ["⁘", "when zoomed out, the start of each operation: failed (no effect), unknown, or answered"],
       ["▶", "the first invalid message"],
       ["◆", "a message that contradicts the first invalid message"],
     ];

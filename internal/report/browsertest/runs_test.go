@@ -163,7 +163,7 @@ func busy(t *testing.T) *runfile.File {
 	f := runFile(t, raft.Implementation(), "Busy", 5, func(c *cluster.Cluster) {
 		c.SetNetwork(labrpc.Unreliable)
 		c.StartClients(6, 3)
-		c.Sleep(14 * time.Second)
+		c.Sleep(15 * time.Second)
 		c.StopClients()
 	})
 	require.Nil(t, f.Failure)
