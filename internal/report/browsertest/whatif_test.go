@@ -27,6 +27,10 @@ func serveUnsavedVote(t *testing.T) *browser {
 	patch := filepath.Join(root, "internal/mutants/corpus/election/vote-not-saved.patch")
 	out, err := exec.Command("patch", "-o", patched, source, patch).CombinedOutput()
 	require.NoError(t, err, "%s", out)
+	code, err := os.ReadFile(patched)
+	require.NoError(t, err)
+	const position = "//line /src/raft/election.go:1\n" // keeps the checkout's path out of the manual's screenshots
+	require.NoError(t, os.WriteFile(patched, append([]byte(position), code...), 0o666))
 	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, source, patched), 0o666))
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+overlay)
 	out, _ = exec.Command("go", "test", "github.com/raftcheck/raftcheck/suites/election", "-run",
