@@ -5,6 +5,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -92,4 +93,37 @@ func TestRaftContractNeedsOnlyTheStandardLibrary(t *testing.T) {
 func TestOnlyProgramTestsCompileTheMachines(t *testing.T) {
 	require.NotContains(t, dependencies(t, "suites"), module+"internal/machine")
 	require.Contains(t, dependencies(t, "suites/programtest"), module+"internal/machine")
+}
+
+// TestFirstCommandCompilesLittle guards go test ./suites/..., which newcomers run with an empty build cache.
+func TestFirstCommandCompilesLittle(t *testing.T) {
+	slowToCompile := regexp.MustCompile(`^(net|net/http|crypto/x509|go/types)$|testify|yaml`)
+	command := exec.Command("go", "list", "-deps", "-test", "-f", `{{.ImportPath}}: {{join .Imports " "}}`,
+		module+"suites/...")
+	command.Env = append(command.Environ(), "GOOS=linux")
+	list, err := command.Output()
+	require.NoError(t, err)
+	require.Contains(t, string(list), module+"suites/election.test: ")
+
+	for line := range strings.Lines(string(list)) {
+		pkg, imports, _ := strings.Cut(line, ":")
+		for imported := range strings.FieldsSeq(imports) {
+			if slowToCompile.MatchString(imported) {
+				t.Errorf("%s imports %s, which slows down go test ./suites/...", pkg, imported)
+			}
+		}
+	}
+}
+
+// TestSuitesHaveNoSelfTests allows the file that runs a suite, the examples, and targets_test.go, whose tests need the
+// unexported parts of scenarios and take milliseconds.
+func TestSuitesHaveNoSelfTests(t *testing.T) {
+	others := []string{"suites/scenario_test.go", "suites/statemachine/flags_test.go"}
+	for name := range parseBelow(t, "suites") {
+		topic, isTest := strings.CutSuffix(path.Base(name), "_test.go")
+		topics := []string{path.Base(path.Dir(name)), "example", "targets"}
+		if isTest && !slices.Contains(topics, topic) && !slices.Contains(others, name) {
+			t.Errorf("%s: tests of raftcheck itself belong under internal, such as in internal/catalog", name)
+		}
+	}
 }

@@ -3,7 +3,6 @@ package driver
 import (
 	"context"
 	"encoding/json"
-	"net"
 	"strings"
 )
 
@@ -14,7 +13,7 @@ const ServeVar = "RAFTCHECK_SERVE"
 
 // serve answers on the socket until it is closed. Each run has a new process, so that it cannot affect the next one.
 func (s *task) serve(ctx context.Context, seed uint64) error {
-	conn, err := net.Dial("unix", s.plan.Socket)
+	conn, err := dialUnix(s.plan.Socket)
 	if err != nil {
 		return err
 	}

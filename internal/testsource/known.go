@@ -3,7 +3,6 @@ package testsource
 import (
 	"go/ast"
 	"go/token"
-	"go/types"
 	"maps"
 	"slices"
 	"strings"
@@ -27,7 +26,7 @@ func newScope(x index, root ast.Node) scope {
 	s := scope{globals: x.declarations, assignments: map[string][]ast.Node{}, isLocal: map[string]bool{}}
 	for node := range ast.Preorder(root) {
 		if target, declares := targetOf(node); target != nil {
-			name, _, _ := strings.Cut(types.ExprString(target), ".")
+			name, _, _ := strings.Cut(nameOf(target), ".")
 			s.assignments[name] = append(s.assignments[name], node)
 			s.isLocal[name] = s.isLocal[name] || declares
 		}
@@ -87,7 +86,7 @@ func (s scope) mayTranslate(options ast.Expr) bool {
 func (s scope) onlySetsOptions(node, parent ast.Node) bool {
 	switch node := node.(type) {
 	case *ast.KeyValueExpr:
-		key := types.ExprString(node.Key)
+		key := nameOf(node.Key)
 		if isOptionsLiteral(parent) {
 			return key != translateField
 		}
@@ -99,10 +98,10 @@ func (s scope) onlySetsOptions(node, parent ast.Node) bool {
 		if len(node.Lhs) != 1 {
 			return false
 		}
-		target := types.ExprString(node.Lhs[0])
+		target := nameOf(node.Lhs[0])
 		value := node.Rhs[0]
 		if operand := s.helperOperand(value); operand != nil {
-			return types.ExprString(operand) == target
+			return nameOf(operand) == target
 		}
 		return assignsKnown(node) ||
 			strings.HasSuffix(target, ".Options") && s.isOptions(value) && !s.mayTranslate(value)
@@ -116,7 +115,7 @@ func assignsKnown(node ast.Node) bool {
 	return ok && selector.Sel.Name == "Known"
 }
 
-func isOptionsType(expr ast.Expr) bool { return expr != nil && types.ExprString(expr) == optionsType }
+func isOptionsType(expr ast.Expr) bool { return expr != nil && nameOf(expr) == optionsType }
 
 func isOptionsLiteral(node ast.Node) bool {
 	literal, ok := node.(*ast.CompositeLit)
@@ -127,7 +126,7 @@ func isOptionsLiteral(node ast.Node) bool {
 // options too, and those are a part of the test.
 func (s scope) isOptions(expr ast.Expr) bool {
 	expr = withoutCall(expr)
-	return isOptionsLiteral(expr) || slices.ContainsFunc(s.definitions(types.ExprString(expr)), declaresOptions)
+	return isOptionsLiteral(expr) || slices.ContainsFunc(s.definitions(nameOf(expr)), declaresOptions)
 }
 
 // withoutCall returns the function of a call, and any other expression unchanged.
@@ -156,7 +155,7 @@ func declaresOptions(node ast.Node) bool {
 // return its first parameter. For any other node it returns nil.
 func (s scope) helperOperand(node ast.Node) ast.Expr {
 	call, ok := node.(*ast.CallExpr)
-	if !ok || len(call.Args) == 0 || !slices.ContainsFunc(s.definitions(types.ExprString(call.Fun)), isKnownHelper) {
+	if !ok || len(call.Args) == 0 || !slices.ContainsFunc(s.definitions(nameOf(call.Fun)), isKnownHelper) {
 		return nil
 	}
 	return call.Args[0]
@@ -173,7 +172,7 @@ func isKnownHelper(node ast.Node) bool {
 	}
 	return !slices.ContainsFunc(f.Body.List, func(statement ast.Stmt) bool {
 		if end, ok := statement.(*ast.ReturnStmt); ok && len(end.Results) == 1 {
-			return types.ExprString(end.Results[0]) != parameters[0].Name
+			return nameOf(end.Results[0]) != parameters[0].Name
 		}
 		return !assignsKnown(statement)
 	})

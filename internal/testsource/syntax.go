@@ -3,7 +3,6 @@ package testsource
 import (
 	"fmt"
 	"go/ast"
-	"go/types"
 	"io"
 	"regexp"
 	"slices"
@@ -69,7 +68,7 @@ func (f filter) write(w io.Writer, root ast.Node, ancestors []ast.Node) (uses []
 		}
 		// A replay keeps the value that Choose returned, and notices if it is no longer offered.
 		call, isCall := node.(*ast.CallExpr)
-		return !isCall || types.ExprString(call.Fun) != "raftiface.Choose"
+		return !isCall || nameOf(call.Fun) != "raftiface.Choose"
 	})
 	return uses
 }
@@ -135,7 +134,7 @@ func (t Test) isIrrelevant(node, parent ast.Node) bool {
 		call, ok := node.X.(*ast.CallExpr)
 		return ok && t.isIrrelevantCall(call)
 	case *ast.KeyValueExpr:
-		return slices.Contains(ignoredFields, types.ExprString(node.Key)) && isDescription(parent)
+		return slices.Contains(ignoredFields, nameOf(node.Key)) && isDescription(parent)
 	}
 	return t.isOtherScenario(node)
 }
@@ -147,10 +146,10 @@ func isDescription(node ast.Node) bool {
 
 func (t Test) isIrrelevantCall(call *ast.CallExpr) bool {
 	const firstScenario = 2 // among the arguments of RunScenarios
-	function := types.ExprString(call.Fun)
+	function := nameOf(call.Fun)
 	switch {
 	case strings.HasPrefix(function, "fmt.Fprint") && len(call.Args) > 0:
-		return slices.Contains(standardStreams, types.ExprString(call.Args[0]))
+		return slices.Contains(standardStreams, nameOf(call.Args[0]))
 	case function == "t.Run" && len(call.Args) > 0:
 		name := stringOf(call.Args[0])
 		return plainName.MatchString(name) && !strings.Contains(t.Name, "/"+strings.ReplaceAll(name, " ", "_"))
@@ -174,7 +173,7 @@ func field(node ast.Node, name string) ast.Expr {
 		return nil
 	}
 	for _, element := range literal.Elts {
-		if pair, ok := element.(*ast.KeyValueExpr); ok && types.ExprString(pair.Key) == name {
+		if pair, ok := element.(*ast.KeyValueExpr); ok && nameOf(pair.Key) == name {
 			return pair.Value
 		}
 	}

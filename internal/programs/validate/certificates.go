@@ -1,7 +1,7 @@
 package validate
 
 import (
-	"crypto/x509"
+	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
 	"maps"
@@ -69,11 +69,24 @@ func configurationFiles(status servers.Status) map[string]string {
 	return files
 }
 
+// A certificate is the beginning of an X.509 certificate (RFC 5280, section 4.1). Parsing it with crypto/x509 would add
+// that package, net and many algorithms to the first build of go test ./suites/....
+type certificate struct {
+	TBSCertificate struct {
+		Version      int `asn1:"optional,explicit,tag:0"`
+		SerialNumber asn1.RawValue
+		Signature    asn1.RawValue
+		Issuer       asn1.RawValue
+		Validity     struct{ NotBefore, NotAfter time.Time }
+	}
+}
+
 // validFrom returns the NotBefore time of the first certificate in PEM data, or the zero time if there is none.
 func validFrom(text string) time.Time {
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
-		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
-			return certificate.NotBefore
+		var c certificate
+		if _, err := asn1.Unmarshal(block.Bytes, &c); err == nil {
+			return c.TBSCertificate.Validity.NotBefore
 		}
 	}
 	return time.Time{}
