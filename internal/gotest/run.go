@@ -2,13 +2,16 @@ package gotest
 
 import (
 	"os"
+	"runtime"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/driver"
 	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/project"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/testsource"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -91,10 +94,24 @@ func Run(t *testing.T, impl raftiface.Implementation, suite scenario.Suite) {
 	Test{System: scenario.Raft(impl)}.Run(t, suite)
 }
 
-// RunService tests a service with one suite for whole services.
+// RunService tests the example service with one suite for whole services.
 func RunService(t *testing.T, service serviceiface.Service, suite scenario.Suite) {
 	t.Helper()
-	Test{System: scenario.Service(service)}.Run(t, suite)
+	system := scenario.Service(service)
+	if !project.HasRaceDetector() {
+		system = singleThreaded{system}
+	}
+	Test{System: system}.Run(t, suite)
+}
+
+// A singleThreaded system has GOMAXPROCS=1 during each run, like workers that share the seeds of a scenario. A run
+// mostly handles one event at a time, so further threads spend their CPU time waking each other.
+type singleThreaded struct{ scenario.System }
+
+func (s singleThreaded) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *rules.Result {
+	previous := runtime.GOMAXPROCS(1)
+	defer runtime.GOMAXPROCS(previous)
+	return s.System.Play(t, sc, config)
 }
 
 // RunSeed runs a scenario once. Unlike [Run], it ignores the flags, and it neither reports a failure nor fails the
