@@ -1,4 +1,4 @@
-package fields_test
+package cluster_test
 
 import (
 	"testing"
