@@ -57,6 +57,7 @@ func requirePasses(t *testing.T, impl raftiface.Implementation, suite string, sc
 // TestMixedCluster runs a cluster in which only some servers use pre-votes, as
 // during an upgrade.
 func TestMixedCluster(t *testing.T) {
+	testenv.Slow(t, "runs many scenarios once more")
 	mixed := raft.Implementation()
 	mixed.Make = func(env raftiface.Env) (raftiface.Raft, error) {
 		if env.Me%2 == 0 {

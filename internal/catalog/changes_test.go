@@ -16,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -25,6 +26,7 @@ import (
 // Each change must match, and must leave the events before it as they are. -raft.seeds=N tries N times as many
 // scenarios.
 func TestChangesAccuseNoCorrectRaft(t *testing.T) {
+	testenv.Slow(t, "reruns eight scenarios after each change")
 	impl := raft.Implementation()
 	var all []scenario.Scenario
 	for _, suite := range catalog.Rafts() {

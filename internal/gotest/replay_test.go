@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -80,6 +81,7 @@ func TestReplayQuotesNames(t *testing.T) {
 
 // TestFailureAfterEarlierRuns tests a Raft that keeps data between runs.
 func TestFailureAfterEarlierRuns(t *testing.T) {
+	testenv.Slow(t, "replays three failures with the go command")
 	t.Setenv(keepsEnv, "1")
 	for _, c := range []struct{ name, scenarios, flags string }{
 		{"seeds here", "Passes", "-raft.seeds=2 -raft.procs=1"},

@@ -9,10 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
 func TestBinariesStayWhole(t *testing.T) {
+	testenv.Slow(t, "builds a program several times")
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module server\n"), 0o666))
 	build := func(word string) string {

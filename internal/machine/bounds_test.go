@@ -13,6 +13,7 @@ import (
 )
 
 func TestEndlessLoopsEnd(t *testing.T) {
+	testenv.Slow(t, "needs seconds of CPU time")
 	for _, loop := range []string{"lock", "held", "print", "pair"} {
 		t.Run(loop, func(t *testing.T) {
 			if loop != "lock" {
@@ -62,6 +63,7 @@ func TestMemoryIsBounded(t *testing.T) {
 }
 
 func TestDiskHasASize(t *testing.T) {
+	testenv.Slow(t, "fills a disk")
 	onBench(t, 1, func(b *bench) {
 		require.Regexp(b, `^2[56]\d write log: no space left on device <nil> <nil>$`, b.run("fill"))
 		require.Regexp(b, "simulated disk of 256 MiB", b.Limits())

@@ -153,6 +153,7 @@ func TestWhatProgramsExpectOfAMachine(t *testing.T) {
 }
 
 func TestLimitsAreNamed(t *testing.T) {
+	testenv.Slow(t, "needs seconds of CPU time")
 	for probe, want := range map[string]struct{ output, limit string }{
 		"atomic":  {"ended", "main.spin ran for seconds without waiting"},
 		"exec":    {"operation not permitted", "tried to start /bin/true"},

@@ -80,6 +80,7 @@ func repeatedOutput(t *testing.T, path string, seed uint64, args ...string) stri
 }
 
 func TestSupervisorBehavesAsLinux(t *testing.T) {
+	testenv.Slow(t, "runs every probe on the kernel and under the supervisor")
 	const probes = "threads processes signals clocks timers polls tcp udp files mappings locks aio scripts " +
 		"buffers directories robust"
 	for _, probe := range strings.Fields(probes) {

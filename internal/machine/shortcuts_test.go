@@ -9,9 +9,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 func TestShortcutsDoNotChangeARun(t *testing.T) {
+	testenv.Slow(t, "links and runs a C program in several ways")
 	// The probe's own wrappers are only within reach of a jump in a static PIE, which is mapped like a library.
 	for linkage, wantPatched := range map[string][]string{
 		"-no-pie":     nil,

@@ -20,9 +20,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 func TestNativeProgramsLosePower(t *testing.T) {
+	testenv.Slow(t, "restarts a supervised program many times")
 	path := compileNative(t, "simulated.c")
 	// crash returns all that the seeds leave of the file, and all their losses.
 	crash := func(t *testing.T, args ...string) (contents []string, losses string) {

@@ -20,6 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/process/processtest"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // A fault is what a broken node does at an event. The test appends a newline to the answer.
@@ -188,6 +189,7 @@ func TestGoodNode(t *testing.T) {
 
 // TestBadNodes checks the error for each fault, and that no process is left.
 func TestBadNodes(t *testing.T) {
+	testenv.Slow(t, "waits for nodes that do not answer")
 	for mode, m := range faults {
 		if m.answer == nil {
 			continue

@@ -32,6 +32,7 @@ func python(t *testing.T) node.Command {
 
 // TestPython runs one suite with the example in Python, and two as a long test.
 func TestPython(t *testing.T) {
+	testenv.Slow(t, "runs a whole suite in Python")
 	impl, err := node.Implementation(python(t))
 	require.NoError(t, err)
 	names := []string{"election", "snapshot"}

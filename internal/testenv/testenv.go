@@ -20,8 +20,7 @@ import (
 
 const variable = "RAFTCHECK_TESTS"
 
-// Slow skips the test unless the slow tests run. The reason says what takes the time. Most of these tests need another
-// runtime, which takes two minutes of processor time to build with an empty cache.
+// Slow skips the test unless the slow tests run. The reason says what takes the time.
 func Slow(t testing.TB, reason string) {
 	t.Helper()
 	if !has(t, "slow") && !IsLong(t) {

@@ -34,6 +34,7 @@ func afterScript(p programs.Setup, script, bug string) programs.Setup {
 }
 
 func TestCommand(t *testing.T) {
+	testenv.Slow(t, "makes many runs under the supervisor")
 	p := asCommand(t, prepare(t, programiface.Program{
 		Name: "store", Main: "./testdata/store", Connect: connectToStore, Sizes: []int{1},
 	}))

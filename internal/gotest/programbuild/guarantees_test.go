@@ -67,6 +67,7 @@ func watched(operations ...string) func(c *programs.Programs) {
 }
 
 func TestWatches(t *testing.T) {
+	testenv.Slow(t, "makes many runs of a whole program")
 	built := prepare(t, programiface.Program{Name: "log", Main: "./testdata/log", Connect: connectToLog})
 	for _, bug := range []string{"none", "own-keys"} {
 		r := storeRun{bug: bug, steps: watched()}.on(t, built)

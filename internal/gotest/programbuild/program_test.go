@@ -263,6 +263,7 @@ func TestWholeProgram(t *testing.T) {
 }
 
 func TestFilesOfCCannotLosePower(t *testing.T) {
+	testenv.Slow(t, "builds a program with cgo")
 	if _, err := exec.LookPath("gcc"); err != nil && !gotest.IsClientProcess() {
 		testenv.Missing(t, "this needs gcc")
 	}

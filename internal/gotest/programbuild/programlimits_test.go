@@ -31,6 +31,7 @@ import (
 
 // TestLimitsAreNotTheProgramsFault covers both sides of each limit: what it excuses, and what it does not.
 func TestLimitsAreNotTheProgramsFault(t *testing.T) {
+	testenv.Slow(t, "makes many runs of a whole program")
 	built := prepare(t, programiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
 	command := asCommand(t, built)
 
@@ -151,6 +152,7 @@ func TestOutageNamesAClockThatIsStillBehind(t *testing.T) {
 }
 
 func TestServersThatNeverAnswerAreNamed(t *testing.T) {
+	testenv.Slow(t, "runs whole programs until they time out")
 	p := threeServers("one-client-port")
 	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		return connectToStore(ctx, programiface.Node{Host: n.Host + ":81"})

@@ -16,6 +16,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
@@ -117,6 +118,7 @@ func withHang(get getFunc, host string) getFunc {
 }
 
 func TestMistakesInTheTestOfAProgram(t *testing.T) {
+	testenv.Slow(t, "makes many runs of a whole program")
 	// The process of the clients passes this call on its way to the next one.
 	other := programiface.Program{Name: "store", Main: "./testdata/store"}
 	other.Connect = func(context.Context, programiface.Node) (programiface.Connection, error) {

@@ -222,6 +222,7 @@ func buildVariants(t *testing.T, variants ...variant) (withBug func(bug string) 
 }
 
 func TestWrongServersFail(t *testing.T) {
+	testenv.Slow(t, "runs a cluster for each bug")
 	withBug := buildWrongServers(t)
 	t.Run("no bug", func(t *testing.T) { require.Nil(t, runScenario(t, withBug(""), "PowerLosses", 1).Failure) })
 

@@ -52,7 +52,7 @@
 // output, and the same syscalls for the same seed. Extend the probe for the topic, or add a file and list it in that
 // test. Include the error cases, and watch the test fail:
 //
-//	go test ./internal/machine -run TestSupervisorBehavesAsLinux/signals
+//	RAFTCHECK_TESTS=slow go test ./internal/machine -run TestSupervisorBehavesAsLinux/signals
 //
 // A probe must print the same on every kernel version, and cannot cover a deliberate difference from Linux. Test such a
 // difference in ../supervised_test.go. For exact virtual times, call the handler with the fixture of

@@ -17,12 +17,14 @@ import (
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // TestIsolation runs TestEnding with -raft.isolate. If a scenario ends its process, that is a
 // failure, and the scenarios after it still run.
 func TestIsolation(t *testing.T) {
+	testenv.Slow(t, "starts a process for every run and rerun")
 	t.Setenv("GOMAXPROCS", "2") // for MapRace
 	text := ending(t, "^TestEnding$/^(Before|Panics|Fatal|Exits|ExitsWell|MapRace|After)$", time.Second)
 	require.Contains(t, text, "--- PASS: TestEnding/Before")
@@ -60,6 +62,7 @@ func TestIsolationContinues(t *testing.T) {
 
 // TestIsolationKillsStoppedProcess stops a whole process, including its watchdog.
 func TestIsolationKillsStoppedProcess(t *testing.T) {
+	testenv.Slow(t, "waits for a stopped process in every rerun")
 	text := ending(t, "^TestEnding$/^Stops$", 50*time.Millisecond)
 	require.Regexp(t, `ending/Stops, seed 1: Stuck: .*
  +the worker process showed no activity for 750ms; raftcheck killed it

@@ -52,6 +52,7 @@ func TestUserWithoutGo(t *testing.T) {
 		run(t, cli.NotChecked, right, "raftcheck report out/1")
 	})
 	t.Run("harmless edits leave the run as it is", func(t *testing.T) {
+		testenv.Slow(t, "restarts a Python server many times")
 		edited := strings.Repeat("# a comment\n", 500) + strings.Replace(right, "exec ", "echo hello; exec ", 1) +
 			"version: abc\nknown: [{property: Recovery, pattern: no such file, reason: none}]\n"
 		const restarts = "raftcheck program -run Restarts -seed 2"
@@ -84,6 +85,7 @@ func TestUserWithoutGo(t *testing.T) {
 		require.Regexp(t, `(?s)can't open file.*stor.py.*replay: raftcheck replay .*/programs-NoFaults`, output)
 	})
 	t.Run("the printed known issue excuses the failure in another scenario", func(t *testing.T) {
+		testenv.Slow(t, "reruns a failure in Python")
 		wrong := strings.Replace(right, "store.py", "stor.py", 1)
 		entry := regexp.MustCompile(`excuse: (.*)`).FindStringSubmatch(run(t, cli.Failed, wrong, noFaults))
 		require.NotNil(t, entry)
@@ -101,6 +103,7 @@ func TestUserWithoutGo(t *testing.T) {
 		}
 	})
 	t.Run("a wrong client has no verdict", func(t *testing.T) {
+		testenv.Slow(t, "makes five runs in Python")
 		for command, want := range map[string]string{
 			"cat >/dev/null":                     "does not reply to connect. It must write and flush",
 			`sed -u "s/,.*/000}/"`:               `want the id of a request \(1 to 1 so far\)`,
