@@ -19,7 +19,8 @@ func TestLog(t *testing.T) {
 		t.Skip("the linker has not set the speed")
 	}
 	storage.TestLog(t, open, storage.Known(raftiface.KnownIssue{
-		Scenario: "storage/ReadErrors", Property: "Durability", Pattern: `fast\.open`, Reason: "never mind",
+		Scenario: "storage/ReadErrors", Seeds: []uint64{1, 2},
+		Property: "Durability", Pattern: `fast\.open`, Reason: "never mind",
 	}))
 }
 
