@@ -54,12 +54,22 @@ func (r *Results) describeCaveats() (text string) {
 	return text
 }
 
+// describeGuarantees counts the checks, and names only the kinds that were attempted but never completed.
 func (e Evidence) describeGuarantees() string {
-	var counts []string
+	total := 0
+	var incomplete []string
 	for _, guarantee := range slices.Sorted(maps.Keys(e.Guarantees)) {
-		counts = append(counts, fmt.Sprint(guarantee, " ", e.Guarantees[guarantee]))
+		total += e.Guarantees[guarantee]
+		if e.Guarantees[guarantee] == 0 {
+			incomplete = append(incomplete, guarantee)
+		}
 	}
-	return "recovery checks after faults, by guarantee: " + strings.Join(counts, ", ")
+
+	text := plural(total, "recovery check") + " completed after faults"
+	if len(incomplete) > 0 {
+		text += ", but none for " + strings.Join(incomplete, ", ")
+	}
+	return text
 }
 
 // describeProgram returns the lines of the summary that are specific to programs.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
@@ -25,7 +26,7 @@ func (c *Services) CutOffClient(k int, d time.Duration) {
 	if timeout := c.service.SessionTimeout; timeout > 0 {
 		d = min(d, timeout/4*3)
 	}
-	text := fmt.Sprintf("the client of write request number %d from now will be cut off for %v", k, d)
+	text := fmt.Sprintf("the client that sends the %s will be cut off for %v", sim.Upcoming(k, "write"), d)
 	c.Inject("cut-off-client", nil, text, func() {
 		c.cutoffs.mu.Lock()
 		defer c.cutoffs.mu.Unlock()

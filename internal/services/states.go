@@ -15,7 +15,7 @@ import (
 // Clients only see the state of the leader, and only a part of it. So servers may differ long before an answer is
 // wrong. Their snapshots show that at once, if the service has [serviceiface.Service.State].
 
-// equalStates is the name under which the summary counts successful comparisons of snapshots.
+// equalStates is the name under which a run counts successful comparisons of snapshots.
 const equalStates sim.Guarantee = "equal-states"
 
 // states has the first state that was saved for each group and index.

@@ -259,7 +259,7 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 		return
 	}
 
-	text := fmt.Sprintf("replica %d will crash just %s its save number %d from now", node, when, k)
+	text := fmt.Sprintf("replica %d will crash just %s its %s", node, when, Upcoming(k, "save"))
 	s.injectNow(fault{kind: rules.CrashPointFault, nodes: []int{node}, text: text}, func() {
 		s.nodes[node].storage.setCrashPoint(k, before, func() {
 			crashed := in.Crash()

@@ -132,7 +132,7 @@ func (s *Sim) AllConnected() (all []int) {
 // Partition cuts all links between nodes that are not in the same group. A node may be in two
 // groups. Partition undoes Disconnect and earlier partitions.
 func (s *Sim) Partition(groups ...[]int) {
-	s.Inject("partition", nil, fmt.Sprintf("partition %v", groups), func() {
+	s.Inject("partition", nil, describePartition(s.Size(), groups...), func() {
 		s.connectAll()
 		s.setLinks(func(i, j int) (cut bool) {
 			hasBoth := func(group []int) bool { return slices.Contains(group, i) && slices.Contains(group, j) }
@@ -150,7 +150,7 @@ func (s *Sim) Separate(absent []int) {
 		}
 		return
 	}
-	s.Inject("partition", nil, fmt.Sprintf("partition %v", [][]int{absent, s.Others(absent...)}), func() {
+	s.Inject("partition", nil, describePartition(s.Size(), absent, s.Others(absent...)), func() {
 		for i, n := range s.nodes {
 			n.disconnected.Store(slices.Contains(absent, i))
 		}

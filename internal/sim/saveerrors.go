@@ -27,7 +27,7 @@ func (s *Sim) FailSave(node, k int) {
 		s.observer.NoteFailedSave(node)
 		s.Note("a save of replica %d fails", node)
 	}
-	text := fmt.Sprintf("save number %d from now of replica %d will fail", k, node)
+	text := fmt.Sprintf("replica %d's %s will fail", node, Upcoming(k, "save"))
 	s.Inject("fail-disk", []int{node}, text, func() {
 		s.nodes[node].storage.setSaveError(&saveError{remaining: k, report: report})
 	})

@@ -130,7 +130,7 @@ func TestNemesis(t *testing.T) {
 		kind, of, _ := strings.Cut(f.Text, " ")
 		met[kind]++
 		if kind == "partition" {
-			require.Regexp(t, `^\[\[\d\] \[\d \d\]\]$`, of, "a minority of three, and the others")
+			require.Regexp(t, `^\[\d\] / \[\d \d\]$`, of, "a minority of three, and the others")
 		}
 	}
 	for _, kind := range []string{"disconnect", "heal", "crash", "partition", "further"} {

@@ -11,7 +11,7 @@ import (
 // CrashAtWrite sets a crash point: the power of a server fails just before its k-th change of a file or a directory
 // from now, counting from 1. A restart removes the crash point.
 func (f *Injector) CrashAtWrite(server, k int) {
-	text := fmt.Sprintf("server %d will lose power just before its write number %d from now", server, k)
+	text := fmt.Sprintf("server %d will lose power just before its %s", server, sim.Upcoming(k, "write"))
 	f.injectIfUp(server, rules.CrashPointFault, text, func(*sim.Instance) {
 		f.cluster.Servers[server].SetCrashPoint(k)
 	})
@@ -46,7 +46,7 @@ func (f *Injector) FreeDisk(server int) {
 
 // FailDisk makes the k-th write or sync of a server from now fail with EIO, counting from 1.
 func (f *Injector) FailDisk(server, k int) {
-	text := fmt.Sprintf("write or fsync number %d of server %d from now will fail", k, server)
+	text := fmt.Sprintf("server %d's %s will fail", server, sim.Upcoming(k, "write or fsync"))
 	f.injectIfUp(server, "fail-disk", text, func(*sim.Instance) {
 		f.countOnEffect(server)
 		f.cluster.Servers[server].Machine.FailDisk(k)
