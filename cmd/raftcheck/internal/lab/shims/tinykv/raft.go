@@ -29,7 +29,7 @@ func implementation() raftiface.Implementation {
 
 func fit() glue.Fit {
 	const numbers = "Your raftstore is not tested. Add 1 to the replica IDs in reports, and 5 to terms and indexes, " +
-"to get yours."
+		"to get yours."
 	return glue.Fit{Description: description, Notes: []string{numbers}}
 }
 
@@ -73,8 +73,8 @@ func start(env raftiface.Env) (raftiface.Raft, error) {
 		return nil, err
 	}
 	if now := node.Raft; now.Term != d.state.Term || now.Vote != d.state.Vote {
-		return nil, fmt.Errorf("after newRaft, Term is %d and Vote is %d, but Storage.InitialState has Term %d and " +
-"Vote %d. newRaft must keep these, even if it calls becomeFollower",
+		return nil, fmt.Errorf("after newRaft, Term is %d and Vote is %d, but Storage.InitialState has Term %d and "+
+			"Vote %d. newRaft must keep these, even if it calls becomeFollower",
 			now.Term, now.Vote, d.state.Term, d.state.Vote)
 	}
 	r := &Replica{
