@@ -186,7 +186,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	}
 	if len(others) > 0 {
 		note := "these packages have no scenarios, so run their tests with go test: " + strings.Join(others, ", ")
-		lines = append(lines, results.Line{Note: note})
+		lines = append(lines, results.Line{Note: note, Priority: results.Advisory})
 	}
 	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
 }
