@@ -68,17 +68,14 @@ func TestCommandsRun(t *testing.T) {
 	paths := strings.NewReplacer("~/", home+"/", "$HOME/", home+"/", "/tmp/", home+"/tmp/")
 	printed := map[string]string{}
 	for _, page := range []string{
-		"../README.md", "install.md", "go.md", "lab.md", "protocol.md", "failures.md",
-		"../internal/mutants/README.md", "ci.md",
+		"../README.md", "install.md", "go.md", "lab.md", "grading.md", "protocol.md", "failures.md", "fixes.md",
+		"histories.md", "reference/commands.md", "reference/faults.md", "../internal/mutants/README.md", "ci.md",
 	} {
 		dir := filepath.Join(home, "mine")
 		if page == "../README.md" {
 			dir = filepath.Join(home, "raftcheck")
 		}
-		text := read(t, page)
-		if _, fromClone, ok := strings.Cut(text, "## From a clone"); ok {
-			text = fromClone // TestRelease runs the commands for a release.
-		}
+		text, _, _ := strings.Cut(read(t, page), releaseHeading) // TestRelease runs the commands after it.
 		for _, m := range shellLine.FindAllStringSubmatch(text, -1) {
 			if isRunByCI[m[1]] || strings.Contains(m[1], "third_party") { // TestDocumentedGate runs the latter.
 				continue
@@ -95,9 +92,9 @@ func TestCommandsRun(t *testing.T) {
 			printed[page] += output
 		}
 	}
-	require.Equal(t, 2, strings.Count(printed["lab.md"], "score: 100\n"), printed["lab.md"])
+	require.Equal(t, 2, strings.Count(printed["grading.md"], "score: 100\n"), printed["grading.md"])
 
-	_, history, _ := strings.Cut(read(t, "failures.md"), "```json\n")
+	_, history, _ := strings.Cut(read(t, "histories.md"), "```json\n")
 	history, _, _ = strings.Cut(history, "```")
 	output, _ = shell(t, home, "raftcheck check - <<'END'\n"+history+"END")
 	require.Equal(t, "linearizable (operations: 2), decided by Porcupine\n", output)

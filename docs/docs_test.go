@@ -31,7 +31,8 @@ var (
 // pages returns the text of the pages that people write, by path.
 func pages(t *testing.T) map[string]string {
 	all := map[string]string{}
-	for _, pattern := range []string{"*.md", "../*.md", "../internal/mutants/*.md", "../examples/*/*/*.md"} {
+	patterns := []string{"*.md", "*/*.md", "../*.md", "../internal/mutants/*.md", "../examples/*/*/*.md"}
+	for _, pattern := range patterns {
 		paths, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		require.NotEmpty(t, paths)
@@ -113,7 +114,7 @@ func TestCommandsExist(t *testing.T) {
 			}
 		}
 		if strings.Count(text, "go run ./") > strings.Count(text, "go run ./cmd/raftcheck") {
-			t.Errorf("%s runs a folder, but the only command is raftcheck", page)
+			t.Errorf("%s runs a directory, but the only command is raftcheck", page)
 		}
 		for _, m := range testFlag.FindAllStringSubmatch(text, -1) {
 			if flag.Lookup(m[1]) == nil {
@@ -133,12 +134,13 @@ func read(t *testing.T, path string) string {
 // TestREADMEBeginsWithTheMainCommands also checks that CI runs the test command as the README gives it.
 func TestREADMEBeginsWithTheMainCommands(t *testing.T) {
 	var commands []string
-	for _, m := range shellLine.FindAllStringSubmatch(read(t, "../README.md"), 6) {
+	for _, m := range shellLine.FindAllStringSubmatch(read(t, "../README.md"), -1) {
 		commands = append(commands, m[1])
 	}
 	require.Equal(t, []string{
 		"go test ./suites/...", "go test -race ./suites/... -run 4A", "go -C examples/external test",
-		"go -C examples/external tool raftcheck ci -for 2m ./...", "go test ./examples/server", "go test ./...",
+		"go -C examples/external tool raftcheck ci -for 2m ./...", "go install ./cmd/raftcheck",
+		"raftcheck lab ~/6.5840/src", "go test ./examples/server", "go test ./...",
 	}, commands)
 	require.Contains(t, read(t, "../.ci/run"), "\ngo test ./... ")
 	require.LessOrEqual(t, strings.Count(read(t, "../README.md"), "\n"), 130, "lines of the README")
@@ -147,8 +149,8 @@ func TestREADMEBeginsWithTheMainCommands(t *testing.T) {
 func TestIndexNamesEachPage(t *testing.T) {
 	index := read(t, "README.md")
 	for page := range pages(t) {
-		if filepath.Dir(page) == "." && page != "README.md" {
-			require.Contains(t, index, "]("+page, "the index of the manual has no link to %s", page)
+		if filepath.IsLocal(page) && page != "README.md" {
+			require.Contains(t, index, "]("+filepath.ToSlash(page), "the index of the manual has no link to %s", page)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"fmt"
 	"go/version"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/cli"
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
@@ -95,7 +97,7 @@ func (g gate) install(t *testing.T) {
 	g.run(t, ".", "rm -rf product && mkdir product")
 	g.run(t, "product", `printf 'module example.com/product\n\ngo 1.22\n' > go.mod`+"\n"+g.create)
 
-	page := read(t, "install.md")
+	page, _, _ := strings.Cut(read(t, "install.md"), releaseHeading)
 	var commands []string
 	if g.testModule != "." {
 		commands = append(commands, "go mod init simtest")
@@ -129,6 +131,23 @@ type githubJob struct {
 	}
 }
 
+// A githubWorkflow is a file in ci/github.
+type githubWorkflow struct {
+	Env  map[string]string
+	Jobs map[string]githubJob
+}
+
+func readWorkflow(t *testing.T, name string) githubWorkflow {
+	var workflow githubWorkflow
+	require.NoError(t, yaml.Unmarshal([]byte(read(t, "../ci/github/"+name)), &workflow))
+	return workflow
+}
+
+const (
+	runNumber     = 7 // the value of GITHUB_RUN_NUMBER in all jobs
+	seedsPerNight = 1_000_000
+)
+
 // runJobs runs the commands of all documented jobs, and requires an exit code of each.
 func (g gate) runJobs(t *testing.T, want int) {
 	var single githubJob
@@ -145,14 +164,20 @@ func (g gate) runJobs(t *testing.T, want int) {
 	g.runStep(t, "CI_NODE_INDEX=1 CI_NODE_TOTAL=4\n"+strings.Join(job.Script, "\n"), want)
 	g.run(t, "product", "rm -r out")
 
+	nightly := readWorkflow(t, "nightly.yml")
+	g.runGitHubJob(t, nightly.Jobs["search"], nightly.Env, "", want)
+	found, err := results.Read(filepath.Join(g.home, "product", "out"))
+	require.NoError(t, err)
+	require.NotEmpty(t, found.Runs)
+	for _, run := range found.Runs {
+		require.EqualValues(t, runNumber, run.Seed/seedsPerNight, "each night must have its own seeds")
+	}
+	g.run(t, "product", "rm -r out")
+
 	if !testenv.IsLong(t) {
 		return
 	}
-	var workflow struct {
-		Env  map[string]string
-		Jobs map[string]githubJob
-	}
-	require.NoError(t, yaml.Unmarshal([]byte(read(t, "../ci/github/workflow.yml")), &workflow))
+	workflow := readWorkflow(t, "workflow.yml")
 	g.run(t, "product", "rm -rf shards && mkdir shards")
 	for _, shard := range []string{"1", "2", "3", "4"} {
 		g.runGitHubJob(t, workflow.Jobs["test"], workflow.Env, shard, want)
@@ -189,10 +214,12 @@ func (g gate) runGitHubJob(t *testing.T, job githubJob, env map[string]string, s
 func (g gate) runStep(t *testing.T, script string, want int) (output string) {
 	t.Helper()
 	shorter := strings.NewReplacer(
-		"raftcheck ci ", "raftcheck ci -run "+g.scenario+" ", "-for 10m", "-for 1s", "-seeds 400", "-seeds 4")
+		"raftcheck ci ", "raftcheck ci -run "+g.scenario+" ",
+		"-for 10m", "-for 1s", "-for 1h", "-for 1s", "-seeds 400", "-seeds 4")
 	command := exec.Command("bash", "-ec", shorter.Replace(script))
 	command.Dir = filepath.Join(g.home, "product")
-	command.Env = append(command.Environ(), "TEST_MODULE="+g.testModule, "GITHUB_ACTIONS=", "GITHUB_STEP_SUMMARY=")
+	command.Env = append(command.Environ(), "TEST_MODULE="+g.testModule, "GITHUB_ACTIONS=", "GITHUB_STEP_SUMMARY=",
+		fmt.Sprint("GITHUB_RUN_NUMBER=", runNumber))
 	out, err := command.CombinedOutput()
 	require.Equal(t, want, command.ProcessState.ExitCode(), "%s: %v\n%s", script, err, out)
 	if want == cli.Failed { // The go command exits with 1, too.

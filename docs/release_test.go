@@ -25,6 +25,9 @@ type rehearsal struct {
 const (
 	renamed  = "example.org/owner/raftcheck"
 	released = "v0.99.0"
+
+	// releaseHeading begins the part of install.md that needs a published version.
+	releaseHeading = "## From a release"
 )
 
 // run runs a script in a folder of the home directory, and returns its output. The script must succeed.
@@ -102,8 +105,9 @@ func TestRelease(t *testing.T) {
 	r.env = append(r.env, "GOMODCACHE="+r.home+"/modules", "GOFLAGS=-modcacherw", "GONOSUMDB="+renamed,
 		"GOPROXY=file://"+r.home+"/proxy,file://"+settings[0]+"/cache/download,"+settings[1],
 		"GOBIN="+r.home+"/bin", "PATH="+r.home+"/bin:"+os.Getenv("PATH"))
+	_, fromRelease, _ := strings.Cut(install, releaseHeading)
 	var commands []string
-	for _, m := range shellLine.FindAllStringSubmatch(install, 4) {
+	for _, m := range shellLine.FindAllStringSubmatch(fromRelease, -1) {
 		commands = append(commands, m[1])
 	}
 	installCommand := commands[0]

@@ -21,6 +21,19 @@ jobs:
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
+  # Tests that call testenv.NeedCommands, such as those of servers in other languages, need amd64 and are skipped here.
+  linux-arm64:
+    runs-on: ubuntu-24.04-arm
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --shm-size 4g
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/install bubblewrap
+      - run: RAFTCHECK_TESTS=slow go test -timeout 45m ./...
+      - run: go -C examples/external tool raftcheck ci ./...
   macos:
     runs-on: macos-latest
     timeout-minutes: 60

@@ -20,7 +20,7 @@ import (
 // check that there is one holder at a time, because a holder may not know that its lease has ended.
 func TestLock(t *testing.T) {
 	p := etcd()
-	// Eight clients share a lock. Each further one that waits can double the work of Porcupine.
+	// Only eight clients share each lock, because every waiting client can double the checking time.
 	p.Generate = func(_ *rand.Rand, last porcupine.Operation) any { return fmt.Sprint("lock", last.ClientId/8) }
 	p.Model = porcupine.Model{
 		Partition: partitionBy(func(op porcupine.Operation) any { return op.Input }),

@@ -15,7 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/suites/storage"
 )
 
-// FileSnapshotStore skips a snapshot that it cannot read.
+// FileSnapshotStore ignores unreadable snapshots, so it would fail the scenario that injects read errors.
 func TestBoltDB(t *testing.T) { hashicorpraft.TestStores(t, open, storage.Skip("ReadErrors")) }
 
 func open(dir string) (s hashicorpraft.Stores, err error) {

@@ -22,11 +22,11 @@ func TestStandardNet(t *testing.T) {
 	require.NoError(t, err)
 	c.Env = append(c.Env, "GOFLAGS=-overlay="+overlay)
 	testOnMachine(t, c, dir, knownFailures{
-		"counts on `sendfile` or `splice`": `TestSendfile TestSendfileWithExactLimit TestSendfileParts
+		"relies on `sendfile` or `splice`": `TestSendfile TestSendfileWithExactLimit TestSendfileParts
 			TestSendfileWithLimitLargerThanFile TestSendfileSeeked`,
-		"starts another program":                   "TestSplice",
-		"counts its allocations":                   "TestAllocs TestTCPReadWriteAllocs",
-		"makes a system call that raftcheck lacks": "TestUnixConnReadMsgUnixSCMRightsCloseOnExec",
+		"starts another program":       "TestSplice",
+		"counts its allocations":       "TestAllocs TestTCPReadWriteAllocs",
+		"makes an unsupported syscall": "TestUnixConnReadMsgUnixSCMRightsCloseOnExec",
 	})
 }
 

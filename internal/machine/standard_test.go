@@ -78,9 +78,9 @@ func testOnMachine(t *testing.T, c compiler, dir string, known knownFailures) {
 
 // limitsByTest returns the limit of each known failure. It checks that the manual names these limits.
 func limitsByTest(t *testing.T, known knownFailures) map[string]string {
-	manual, err := os.ReadFile("../../docs/programs.md")
+	manual, err := os.ReadFile("../../docs/reference/programs.md")
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(manual), "\n## Limits\n")
+	_, section, _ := strings.Cut(string(manual), "\n## Limits for Go servers\n")
 	limits := map[string]string{}
 	for limit, names := range known {
 		assert.Contains(t, section, limit, "the manual does not name this limit")

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,10 +19,14 @@ var (
 	actions   = regexp.MustCompile(`(?m)^    (\{.*\})$`)
 )
 
-// TestPage checks that the code accepts the examples in docs/protocol.md.
+// TestPage checks that the code accepts the examples in the guide and the reference of the protocol.
 func TestPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/protocol.md")
+	guide, err := os.ReadFile("../../docs/protocol.md")
 	require.NoError(t, err)
+	reference, err := os.ReadFile("../../docs/reference/protocol.md")
+	require.NoError(t, err)
+	page := slices.Concat(guide, reference)
+
 	excerpt := map[string]bool{}
 	for _, m := range exchanges.FindAllStringSubmatch(string(page), -1) {
 		var e node.Event

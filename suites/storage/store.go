@@ -1,8 +1,8 @@
 // Package storage tests the code that stores the state of a Raft: write-ahead logs, log stores and snapshots.
 //
-// [Test] makes random calls to a [Store] on a disk that loses power. The store is ordinary code that uses the files of
-// the operating system. The test sees its syscalls, so it knows which changes were synced, and what can be left of the
-// others on ext4 and XFS. docs/storage.md lists the rules.
+// [Test] calls a [Store] at random, on a disk that loses power. The store is ordinary code that uses the files of the
+// operating system. The test sees its syscalls. So it knows which changes were synced, and what can be left of the
+// others on ext4 and XFS. docs/reference/disk.md lists the rules.
 package storage
 
 // A Store keeps the state of a replica in files. Its methods are never called concurrently.

@@ -95,7 +95,8 @@ supervisor's [syscall table](../internal/machine/supervisor/table.go), and the
 ## Refused
 
 These syscalls always fail. A *reported* failure is named in the result, and can turn a later crash or outage into
-[Not Simulated](languages.md#limits). A syscall that is not on this page fails with ENOSYS, and is reported.
+[Not Simulated](reference/programs.md#limits-for-other-languages). A syscall that is not on this page fails with ENOSYS,
+and is reported.
 
 %s
 ## Partial
@@ -105,7 +106,8 @@ These syscalls work, but are known to differ from Linux. A run does not necessar
 %s
 ## Emulated
 
-The supervisor implements or adjusts these syscalls, within the [limits](programs.md#limits) of the simulated disk and
+The supervisor implements or adjusts these syscalls, within the
+[limits](reference/programs.md#limits-for-go-servers) of the simulated disk and
 network. They share one gap with the partial ones: the supervisor checks arguments less strictly than Linux does. In
 particular, a bad pointer reads as zeros or gives a short count instead of EFAULT.
 

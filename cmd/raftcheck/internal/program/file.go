@@ -20,7 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
-// A file is the YAML description of a program. docs/languages.md explains its fields.
+// A file is the YAML description of a program. docs/reference/yaml.md explains its fields.
 type file struct {
 	Name        string
 	Version     string
