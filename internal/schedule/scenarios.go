@@ -41,7 +41,7 @@ func generators(p programiface.Program) []randomScenario {
 	}
 
 	const (
-		raftAmbush    = "The cluster tolerates faults between protocol steps, and then works as well as a new one."
+		raftAmbush    = "The cluster tolerates faults between protocol steps, and recovers fully afterwards."
 		serviceAmbush = "The service stays linearizable when faults occur between protocol steps, " +
 			"and answers its clients afterwards."
 		combinations = "A replica recovers from each fault at each protocol step, whatever the shape of its log, " +

@@ -113,9 +113,8 @@ var Suite = scenario.Suite{
 			Run:      replacedTail,
 		},
 		{
-			Name: "Rejection",
-			Claim: "A follower's rejection never commits entries, " +
-				"even if it contains the length of the follower's log.",
+			Name:     "Rejection",
+			Claim:    "A leader never treats the log length in a follower's rejection as an acknowledgement.",
 			Paper:    "§5.3",
 			Replicas: 3,
 			Run:      rejection,

@@ -130,8 +130,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "Bridge",
-			Claim: "A leader that reaches only one follower is replaced by a replica that reaches this follower too, " +
-				"and learns of the new term from it.",
+			Claim: "A leader can reach only one follower. Another replica wins with that follower's vote, " +
+				"and the old leader learns of the new term from the follower.",
 			Paper:         "§5.1, §5.2",
 			Replicas:      4,
 			ElectionsOnly: true,

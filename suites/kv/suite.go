@@ -141,8 +141,9 @@ var Suite = scenario.Suite{
 			Service:      neededAfterSnapshot,
 		},
 		{
-			Name:         "WaitingForSnapshot",
-			Claim:        "A client gets an answer if its entry is replaced, or reaches the server in a snapshot.",
+			Name: "WaitingForSnapshot",
+			Claim: "A client gets an answer even if its entry is overwritten, " +
+				"or if the server only receives that entry in a snapshot.",
 			Paper:        "§7, §8",
 			Replicas:     3,
 			MaxRaftState: maxState,

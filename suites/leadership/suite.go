@@ -17,8 +17,8 @@ var Suite = scenario.Suite{
 	Scenarios: []scenario.Scenario{
 		{
 			Name: "LongerLogOfOlderTerm",
-			Claim: "One replica has a longer log, and another has a later term. " +
-				"They elect the one with the longer log.",
+			Claim: "One replica has the more up-to-date log, and another has a higher current term. " +
+				"The first one is elected.",
 			Paper:    "thesis §9.6",
 			Replicas: 3,
 			Needs:    raftiface.Features{PreVote: true},
@@ -36,7 +36,7 @@ var Suite = scenario.Suite{
 			Name: "VoteOfTheTerm",
 			Claim: "A replica does not vote twice in a term, " +
 				"even if it sends or answers pre-votes or steps down between the two requests.",
-			Paper:    "thesis §9.6, §6.2, §5.2",
+			Paper:    "§5.2; thesis §9.6, §6.2",
 			Replicas: 5,
 			Needs:    raftiface.Features{PreVote: true, CheckQuorum: true},
 			Run:      voteOfTheTerm,
@@ -54,7 +54,7 @@ var Suite = scenario.Suite{
 			Name: "Busy",
 			Claim: "A leader does not step down if the followers it needs for a quorum are busy " +
 				"installing its snapshot.",
-			Paper:         "thesis §6.2, §7",
+			Paper:         "§7; thesis §6.2",
 			Replicas:      5,
 			Needs:         raftiface.Features{PreVote: true, CheckQuorum: true, Snapshots: true},
 			SnapshotEvery: 20,

@@ -72,8 +72,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LeaderIsNeeded",
-			Claim: "If only the leader has stored its own removal, the others still elect it when its log is the " +
-				"most up-to-date. It does not count itself for the quorum.",
+			Claim: "A leader stores its own removal, and steps down before replicating it. It can be elected again, " +
+				"but does not count itself toward the quorum.",
 			Paper:    "thesis §4.2.2",
 			Replicas: 4, Members: 4,
 			Needs: single,
@@ -212,9 +212,8 @@ var Suite = scenario.Suite{
 			Run:   electedByBoth,
 		},
 		{
-			Name: "CommitBefore",
-			Claim: "A joint configuration ends only after its own entry is committed, " +
-				"not after the entry before it.",
+			Name:     "CommitBefore",
+			Claim:    "Committing earlier entries does not end a joint configuration. Its own entry must be committed.",
 			Paper:    "§6",
 			Replicas: 6, Members: 3,
 			Needs: joint,
@@ -291,7 +290,7 @@ var Suite = scenario.Suite{
 		{
 			Name:     "Demoted",
 			Claim:    "A replica that receives a snapshot takes its role, voter or learner, from the snapshot.",
-			Paper:    "thesis §4.2.1, §7",
+			Paper:    "§7; thesis §4.2.1",
 			Replicas: 3, Members: 3,
 			Needs:         raftiface.Features{Membership: true, Learners: true, Snapshots: true},
 			SnapshotEvery: 4,

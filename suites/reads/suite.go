@@ -163,7 +163,7 @@ var Suite = scenario.Suite{
 		{
 			Name:     "Steady",
 			Claim:    "Continuous reads do not prevent a replica from catching up.",
-			Paper:    "thesis §6.4, §5.3",
+			Paper:    "§5.3; thesis §6.4",
 			Replicas: 3,
 			Needs:    needed,
 			Run:      steady,
@@ -205,7 +205,7 @@ var Suite = scenario.Suite{
 		{
 			Name:          "IdleAfterSnapshot",
 			Claim:         "A new leader whose snapshot contains all commands answers reads even if no client writes.",
-			Paper:         "thesis §6.4, §7",
+			Paper:         "§7; thesis §6.4",
 			Replicas:      3,
 			Needs:         snapshots,
 			SnapshotEvery: 1,
@@ -215,7 +215,7 @@ var Suite = scenario.Suite{
 			Name: "UndeliveredSnapshot",
 			Claim: "A leader that has received a snapshot answers reads only after its service has " +
 				"received it too.",
-			Paper:         "thesis §6.4, §7",
+			Paper:         "§7; thesis §6.4",
 			Replicas:      3,
 			Needs:         snapshots,
 			SnapshotEvery: 4,

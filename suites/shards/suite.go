@@ -88,8 +88,9 @@ var Suite = scenario.Suite{
 			Service:      restartedGroups,
 		},
 		{
-			Name:     "ReElectedLeaders",
-			Claim:    "A leader that is elected again finishes its predecessor's move, even if no client needs it.",
+			Name: "ReElectedLeaders",
+			Claim: "A server that regains leadership finishes a shard move that another leader began, " +
+				"even if no client needs that shard.",
 			Paper:    "§8",
 			Replicas: 3,
 			Groups:   2,

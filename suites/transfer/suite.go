@@ -45,7 +45,7 @@ var Suite = scenario.Suite{
 		{
 			Name:          "BehindSnapshot",
 			Claim:         "A replica that needs a snapshot to catch up becomes leader after it has caught up.",
-			Paper:         "thesis §3.10, §7",
+			Paper:         "§7; thesis §3.10",
 			Replicas:      3,
 			Needs:         raftiface.Features{LeaderTransfer: true, Snapshots: true},
 			SnapshotEvery: 4,
@@ -63,7 +63,7 @@ var Suite = scenario.Suite{
 		{
 			Name:     "LateRequest",
 			Claim:    "A TimeoutNow request from an older term does not start an election.",
-			Paper:    "thesis §3.10, §5.1",
+			Paper:    "§5.1; thesis §3.10",
 			Replicas: 3,
 			Needs:    raftiface.Features{LeaderTransfer: true, PreVote: true},
 			Run:      lateRequest,
@@ -71,7 +71,7 @@ var Suite = scenario.Suite{
 		{
 			Name:     "Storm",
 			Claim:    "With random transfers, disconnects and crashes, client operations stay linearizable.",
-			Paper:    "thesis §3.10, §3",
+			Paper:    "§3; thesis §3.10",
 			Replicas: 5,
 			Needs:    needed,
 			Run:      storm,
@@ -80,7 +80,7 @@ var Suite = scenario.Suite{
 			Name: "FarBehind",
 			Claim: "A replica that needs a snapshot and hundreds of further entries starts no election before it has " +
 				"all of them.",
-			Paper:         "thesis §3.10, §7",
+			Paper:         "§7; thesis §3.10",
 			Replicas:      3,
 			Needs:         raftiface.Features{LeaderTransfer: true, Snapshots: true},
 			SnapshotEvery: farBehindEvery,

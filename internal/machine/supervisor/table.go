@@ -26,8 +26,8 @@ func syscallTable() []syscallRow {
 		passedThrough(unix.SYS_RT_SIGPROCMASK, "rt_sigprocmask"),
 		passedThrough(unix.SYS_RT_SIGRETURN, "rt_sigreturn"),
 		partial(unix.SYS_IOCTL, "ioctl", sysIoctl,
-			"On the disk, requests for the file system fail with `ENOTTY`. For TCP and UDP, `FIONREAD` is the "+
-				"only query that sees the connection."),
+			"On the disk, requests for the file system fail with `ENOTTY`. For TCP and UDP, only `FIONREAD` "+
+				"reports the state of the simulated connection."),
 		emulated(unix.SYS_PREAD64, "pread64", sysPread64),
 		emulated(unix.SYS_PWRITE64, "pwrite64", sysPwrite64),
 		emulated(unix.SYS_READV, "readv", sysReadv),
@@ -422,12 +422,12 @@ const (
 	gapNoOp = "Succeeds without checking its arguments, and has no effect."
 
 	gapOpen = "`/proc` has processes, sockets and common settings, as they were when the file was opened. Its " +
-		"other files fail with `ENOENT`, which is reported unless they are optional in Linux. A symbolic " +
-		"link into `/proc` reaches the kernel's own file. There are no terminals. `O_TMPFILE` fails on " +
+		"other files fail with `ENOENT`. This is reported, except for files that real kernels may lack too. " +
+		"A symbolic link into `/proc` reaches the kernel's own file. There are no terminals. `O_TMPFILE` fails on " +
 		"the disk. `O_DIRECT` does not check the alignment of buffers."
 
-	gapPriority = "Any nice value is allowed, and none has an effect. A process group or user stands for the " +
-		"caller."
+	gapPriority = "Any nice value is allowed, and none has an effect. `PRIO_PGRP` and `PRIO_USER` apply only to " +
+		"the caller."
 
 	gapRecv = "TCP and UDP have no control messages, urgent data or error queue. `MSG_PEEK` turns off " +
 		"`MSG_WAITALL`."
@@ -438,14 +438,14 @@ const (
 	gapSockopt = "Options that are not simulated are stored, but have no effect, and `TCP_INFO` has no statistics. " +
 		"`SO_ZEROCOPY` and UDP-level options fail with `ENOPROTOOPT`."
 
-	gapStat = "The change time equals the modification time, which does not advance in scratch directories. So " +
-		"does the access time, unless the program has set it."
+	gapStat = "ctime and atime equal mtime, unless the program has set atime. In `/tmp` and similar " +
+		"directories, mtime never advances."
 
 	gapStatfs = "Describes the simulated disk, whichever file system is meant."
 
 	gapUsage = "The resource usage is always zero."
 
-	gapUtimes = "The access time is only kept on the disk, and only until a restart."
+	gapUtimes = "Setting the access time only works for files on the simulated disk, and a restart resets it."
 
 	noteMknod = "Fails with `EPERM`, and is reported. There are no named pipes."
 

@@ -89,8 +89,8 @@ func TestFilterFollowsTheTable(t *testing.T) {
 const manualTemplate = `# Supported syscalls
 
 This page lists what happens to each syscall of a [program in any language](languages.md). It is generated from the
-supervisor's [syscall table](../internal/machine/supervisor/table.go), and the
-[package documentation](../internal/machine/supervisor/doc.go) explains how to add a syscall.
+[syscall table](../internal/machine/supervisor/table.go) of the supervisor, the part of raftcheck that intercepts
+syscalls. Its [package documentation](../internal/machine/supervisor/doc.go) explains how to add a syscall.
 
 ## Refused
 
@@ -101,14 +101,15 @@ and is reported.
 %s
 ## Partial
 
-These syscalls work, but are known to differ from Linux. A run does not necessarily tell you if it depends on the gap.
+These syscalls work, but are known to differ from Linux. raftcheck may not warn you when your program relies on one of
+these differences.
 
 %s
 ## Emulated
 
 The supervisor implements or adjusts these syscalls, within the
-[limits](reference/programs.md#limits-for-go-servers) of the simulated disk and
-network. They share one gap with the partial ones: the supervisor checks arguments less strictly than Linux does. In
+[limits](reference/programs.md#limits-for-go-servers) of the simulated disk and network.
+They share one limitation with the partial ones: the supervisor checks arguments less strictly than Linux does. In
 particular, a bad pointer reads as zeros or gives a short count instead of EFAULT.
 
 %s
