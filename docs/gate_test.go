@@ -103,7 +103,7 @@ func (g gate) install(t *testing.T) {
 		commands = append(commands, "go mod init simtest")
 	}
 	if g.importsProduct {
-		commands = append(commands, "go mod edit -replace example.com/product=..")
+		commands = append(commands, "go mod edit -require example.com/product@v0.0.0 -replace example.com/product=..")
 	}
 	for _, command := range commands {
 		require.Contains(t, page, command)
