@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
-	"github.com/raftcheck/raftcheck/suites/programtest"
 )
 
 // oldBugs are published bugs of etcd 3.5.
@@ -45,7 +44,7 @@ func TestOldBugs(t *testing.T) {
 				return map[string]string{"etcd.yml": text}
 			}
 			t.Logf("https://github.com/etcd-io/etcd/issues/%s: %s", bug.issue, bug.reason)
-			programtest.ExpectFailure(t, p, "programs/"+bug.scenario, bug.property, bug.seeds)
+			findBug(t, p, "programs/"+bug.scenario, bug.property, bug.seeds)
 		})
 	}
 }

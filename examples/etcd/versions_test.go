@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"flag"
 	"slices"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func TestLostWrite(t *testing.T) {
 	p.Args = func(n programiface.Node) []string { // This version lacks a flag.
 		return slices.DeleteFunc(etcd().Args(n), func(arg string) bool { return strings.Contains(arg, "catchup") })
 	}
-	programtest.ExpectFailure(t, p, "programs/PowerLosses", "Linearizability", 12)
+	findBug(t, p, "programs/PowerLosses", "Linearizability", 12)
 }
 
 // TestStaleRead passes only if raftcheck finds https://github.com/etcd-io/etcd/issues/20418: old replies to a
@@ -54,11 +55,22 @@ func TestStaleRead(t *testing.T) {
 	p.Main = p.Main + "@v3.6.8"
 	p.Version = "3.6.8"
 	p.Sizes = []int{3}
-	programtest.ExpectFailure(t, p, "programs/Pauses", "Linearizability", 100)
+	findBug(t, p, "programs/Pauses", "Linearizability", 100)
 }
 
 // TestSerializableReads passes only if raftcheck finds a stale read.
 func TestSerializableReads(t *testing.T) {
 	p := etcd(clientv3.WithSerializable())
-	programtest.ExpectFailure(t, p, "programs/Partitions", "Linearizability", 12)
+	findBug(t, p, "programs/Partitions", "Linearizability", 12)
+}
+
+// findBug passes only if one of the seeds of a scenario violates the property. With -raft.schedule, it runs that
+// schedule as an ordinary test instead, which fails with a full report. docs/findings.md has those commands.
+func findBug(t *testing.T, p programiface.Program, scenario, property string, seeds int) {
+	t.Helper()
+	if flag.Lookup("raft.schedule").Value.String() != "" {
+		programtest.Run(t, p)
+		return
+	}
+	programtest.ExpectFailure(t, p, scenario, property, seeds)
 }

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"flag"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -31,13 +32,13 @@ func oldServer() programiface.Program {
 // TestLostWrites passes only if raftcheck finds https://github.com/nats-io/nats-server/issues/7564: the server syncs
 // its files only every two minutes, so a power loss destroys the stream.
 func TestLostWrites(t *testing.T) {
-	programtest.ExpectFailure(t, oldServer(), "programs/PowerLosses", "Service Liveness", 5)
+	findBug(t, oldServer(), "programs/PowerLosses", "Service Liveness", 5)
 }
 
 // TestSkippedMessage passes only if raftcheck finds https://github.com/nats-io/nats-server/pull/7788: after a failed
 // write, a server drops the message and stores the next ones.
 func TestSkippedMessage(t *testing.T) {
-	programtest.ExpectFailure(t, oldServer(), "programs/Disks", "Watch Completeness", 20)
+	findBug(t, oldServer(), "programs/Disks", "Watch Completeness", 20)
 }
 
 // TestCorruptBlock passes only if raftcheck finds https://github.com/nats-io/nats-server/issues/7549: a server with a
@@ -45,5 +46,16 @@ func TestSkippedMessage(t *testing.T) {
 func TestCorruptBlock(t *testing.T) {
 	p := server("sync_interval: always")
 	p.DetectsCorruption = true
-	programtest.ExpectFailure(t, p, "programs/Corruption", "Watch Completeness", 8)
+	findBug(t, p, "programs/Corruption", "Watch Completeness", 8)
+}
+
+// findBug passes only if one of the seeds of a scenario violates the property. With -raft.schedule, it runs that
+// schedule as an ordinary test instead, which fails with a full report. docs/findings.md has those commands.
+func findBug(t *testing.T, p programiface.Program, scenario, property string, seeds int) {
+	t.Helper()
+	if flag.Lookup("raft.schedule").Value.String() != "" {
+		programtest.Run(t, p)
+		return
+	}
+	programtest.ExpectFailure(t, p, scenario, property, seeds)
 }
