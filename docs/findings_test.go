@@ -1,7 +1,9 @@
 package docs
 
 import (
-	"fmt"
+	"bytes"
+	"encoding/json"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,126 +14,158 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-var (
-	// linkText is the text of a link, inline or by reference.
-	linkText = regexp.MustCompile(`\[([^]]*)\](?:\([^)]*\)|\[[^]]*\])`)
-	// cellText is a result, perhaps a note, and perhaps words for the command.
-	cellText = regexp.MustCompile("^(yes|no|hidden|untested|–)[ ¹²³⁴⁵⁶⁷⁸⁹]*(?:`(.*)`)?$")
-)
+// A finding says how to recognize the bug that a command in findings.md shows.
+type finding struct {
+	// words selects the one command that has all of them as arguments or path elements.
+	words string
 
-// A cell is a result in the table of bugs, and the command that shows it.
-type cell struct {
-	library, scenario string
-	failure           *regexp.Regexp // matches the failures that this bug causes
-	result            string
-	command           string
+	// If property is set, the command must record a failure that violates it. The fact and the anomaly are optional.
+	property rules.Property
+	fact     raftiface.FactKind
+	anomaly  checker.Anomaly
+	// pattern is a regular expression for what that failure quotes, such as log lines and file names. Without a
+	// property, the command is a standalone program, which must succeed and print a match.
+	pattern string
+	// isTest means that words names a Go test, which checks for the bug itself and must pass.
+	isTest bool
 }
 
-// table returns the rows of the table whose first heading is given, with the headings, and without links.
-func table(t *testing.T, page, first string) (rows [][]string) {
-	start := strings.Index(page, "\n| "+first+" |")
-	require.GreaterOrEqual(t, start, 0, "no table begins with %q", first)
-	text, _, _ := strings.Cut(page[start+1:], "\n\n")
-	for line := range strings.Lines(linkText.ReplaceAllString(text, "$1")) {
-		if !strings.HasPrefix(line, "|-") {
-			rows = append(rows, strings.Split(strings.Trim(line, "| \n"), " | "))
-			require.Len(t, rows[len(rows)-1], len(rows[0]), line)
+// findingCommands returns all lines in the code blocks of findings.md.
+func findingCommands(t *testing.T) (commands []string) {
+	for _, m := range regexp.MustCompile(`(?m)^(?:    |\t)(.+)$`).FindAllStringSubmatch(read(t, "findings.md"), -1) {
+		commands = append(commands, m[1])
+	}
+	return commands
+}
+
+// command returns the finding's command from the page.
+func (f finding) command(t *testing.T) string {
+	matching := slices.DeleteFunc(findingCommands(t), func(command string) bool {
+		words := strings.Fields(strings.ReplaceAll(command, "/", " "))
+		return slices.ContainsFunc(strings.Fields(f.words), func(w string) bool { return !slices.Contains(words, w) })
+	})
+	require.Len(t, matching, 1, "findings.md must have one command with the words %q", f.words)
+	return matching[0]
+}
+
+func TestEachFindingHasALongTest(t *testing.T) {
+	var covered []string
+	for part, list := range findings {
+		_, body, _ := strings.Cut(read(t, "../.ci/full"), "\npart_"+part+"() {\n")
+		body, _, _ = strings.Cut(body, "\n}")
+		require.Contains(t, strings.Split(body, "\n"), "\tfindings", "part %s of .ci/full must run its findings", part)
+
+		for _, f := range list {
+			require.True(t, f.property.Class() != "" || f.pattern != "" || f.isTest, "%s has no evidence", f.words)
+			covered = append(covered, f.command(t))
 		}
 	}
-	return rows
+	require.ElementsMatch(t, findingCommands(t), covered, "each command needs one entry in evidence_test.go")
+
+	elsewhere := regexp.MustCompile("```|`(go|python3|sh|raftcheck \\w+) [^`]+`")
+	require.Empty(t, elsewhere.FindAllString(read(t, "findings.md"), -1), "only indented commands are tested")
 }
 
-// cells reads findings.md. The libraries have the same order in both tables.
-func cells(t *testing.T) (all []cell) {
-	const firstLibrary = 3
-	page := read(t, "findings.md")
-	libraries, bugs := table(t, page, "library")[1:], table(t, page, "bug")
-	require.Len(t, bugs[0][firstLibrary:], len(libraries))
-	for i, library := range libraries {
-		name := bugs[0][firstLibrary+i]
-		require.Contains(t, library[0], name)
-		for _, bug := range bugs[1:] {
-			m := cellText.FindStringSubmatch(bug[firstLibrary+i])
-			require.NotNil(t, m, "%s, %s: expected a result, got %q", name, bug[1], bug[firstLibrary+i])
-			c := cell{library: name, scenario: strings.Trim(bug[1], "`"), result: m[1]}
-			c.failure = regexp.MustCompile(strings.ReplaceAll(bug[2], ", or: ", "|"))
-			flags, arguments := m[2], ""
-			if !strings.HasPrefix(flags, "-") {
-				flags, arguments = "", m[2]
+// TestFindingCommands runs the commands of findings.md. Each part of .ci/full installs what its subtest needs.
+func TestFindingCommands(t *testing.T) {
+	testenv.Long(t, "builds and runs many other projects")
+	shell := newCloneShell(t)
+	t.Setenv("RAFTCHECK_TESTS", "") // Readers do not set it.
+
+	for _, part := range slices.Sorted(maps.Keys(findings)) {
+		t.Run(part, func(t *testing.T) {
+			for _, f := range findings[part] {
+				t.Run(f.words, func(t *testing.T) { f.check(t, shell) })
 			}
-			command := strings.Trim(library[len(library)-1], "`")
-			c.command = strings.Replace(command, "SCENARIO", c.scenario+" "+flags, 1) + " " + arguments
-			all = append(all, c)
-		}
-	}
-	return all
-}
-
-func TestFindingsNameScenarios(t *testing.T) {
-	catalogue := read(t, "scenarios.md")
-	for _, c := range cells(t) {
-		suite, scenario, _ := strings.Cut(c.scenario, "/")
-		_, section, _ := strings.Cut(catalogue, "\n## "+suite+"\n")
-		section, _, _ = strings.Cut(section, "\n## ")
-		require.True(t, strings.Contains(section, "\n| "+scenario+" |"), "there is no scenario %s", c.scenario)
-	}
-}
-
-// TestFindings runs the command of each cell. .ci/full installs the libraries.
-func TestFindings(t *testing.T) {
-	testenv.Long(t, "takes minutes")
-	bin := t.TempDir()
-	build := exec.Command("go", "build", "-o", filepath.Join(bin, "raftcheck"), "../cmd/raftcheck")
-	output, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", output)
-	shell := func(line string) ([]byte, error) {
-		command := exec.Command("bash", "-c", line)
-		command.Dir, command.Env = "..", append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
-		return command.CombinedOutput()
-	}
-	for _, c := range cells(t) {
-		t.Run(c.library+"/"+c.scenario, func(t *testing.T) {
-			dir, flag := t.TempDir(), "-raft.artifacts"
-			if strings.HasPrefix(c.command, "raftcheck run") {
-				flag = "-o"
-				_, node, _ := strings.Cut(c.command, " -- ")
-				if output, err := shell(node); err != nil { // a node exits at the end of its input
-					testenv.Missing(t, "the library is not installed: %v\n%s", err, output)
-				}
-			}
-			// The exit code depends on whether the glue declares the failure as known.
-			output, _ := shell(strings.Replace(c.command, c.scenario, c.scenario+" "+flag+"="+dir, 1))
-			found, err := results.Read(dir)
-			require.NoError(t, err, "%s\n%s", c.command, output)
-			require.Empty(t, found.Unfinished, "%s", output)
-			result, failures := c.classify(found)
-			t.Logf("%s\n%s", c.command, strings.Join(failures, "\n"))
-			require.Equal(t, strings.Replace(c.result, "untested", "–", 1), result, "%s", output)
 		})
 	}
 }
 
-// classify returns the result that the cell should have, and the failures.
-func (c cell) classify(found *results.Results) (result string, failures []string) {
-	for _, r := range found.Runs {
-		if r.Failure != nil {
-			failures = append(failures, fmt.Sprintf("%s, seed %d: %s: %s",
-				r.Implementation, r.Seed, r.Failure.Property, strings.Join(r.Failure.Facts(), "; ")))
+func (f finding) check(t *testing.T, shell cloneShell) {
+	command := f.command(t)
+	switch {
+	case f.property != "":
+		found, output := shell.record(t, command)
+		require.True(t, slices.ContainsFunc(found.Runs, f.showsIn), "want %+v from %s\n%s", f, command, output)
+		for _, c := range cells(t) {
+			if c.command == command {
+				c.check(t, found, output)
+			}
+		}
+	case f.isTest:
+		output, err := shell.run(command + " -count=1 -json")
+		require.NoError(t, err, "%s\n%s", command, output)
+		require.Equal(t, []string{f.words}, passedTests(output), "%s\n%s", command, output)
+	default:
+		output, err := shell.run(command)
+		require.NoError(t, err, "%s\n%s", command, output)
+		require.Regexp(t, f.pattern, string(output), command)
+	}
+}
+
+// showsIn reports whether a run has failed with all of the finding's evidence.
+func (f finding) showsIn(run results.Run) bool {
+	failure := run.Failure
+	switch {
+	case failure == nil || failure.External || failure.Property != f.property:
+		return false
+	case f.fact != "" && !slices.Contains(failure.Kinds, f.fact):
+		return false
+	case f.anomaly != "" && failure.Anomaly != string(f.anomaly):
+		return false
+	}
+	quoted := slices.Concat(failure.Facts(), failure.Logged, failure.Places)
+	return regexp.MustCompile(f.pattern).MatchString(strings.Join(quoted, "\n"))
+}
+
+// passedTests reads the output of go test -json.
+func passedTests(output []byte) (names []string) {
+	for line := range bytes.Lines(output) {
+		var event struct{ Action, Test string }
+		if json.Unmarshal(line, &event) == nil && event.Action == "pass" && event.Test != "" {
+			names = append(names, event.Test)
 		}
 	}
-	switch {
-	case slices.ContainsFunc(failures, c.failure.MatchString):
-		return "yes", failures
-	case len(failures) > 0:
-		return "hidden", failures
-	case len(found.Runs) > 0:
-		return "no", nil
-	case len(found.Skipped) > 0:
-		return "–", nil
+	return names
+}
+
+// A cloneShell runs commands at the top of the repository, with raftcheck in the PATH.
+type cloneShell struct{ bin string }
+
+func newCloneShell(t *testing.T) cloneShell {
+	bin := t.TempDir()
+	build := exec.Command("go", "build", "-o", filepath.Join(bin, "raftcheck"), "../cmd/raftcheck")
+	output, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return cloneShell{bin}
+}
+
+func (s cloneShell) run(line string) ([]byte, error) {
+	command := exec.Command("bash", "-c", line)
+	command.Dir = ".."
+	command.Env = append(os.Environ(), "PATH="+s.bin+":"+os.Getenv("PATH"))
+	return command.CombinedOutput()
+}
+
+// record runs a command of the simulator with a directory for its results, and returns them and the output.
+func (s cloneShell) record(t *testing.T, line string) (*results.Results, []byte) {
+	dir := t.TempDir()
+	if subcommand := regexp.MustCompile(`^raftcheck (run|program) `).FindString(line); subcommand != "" {
+		line = strings.Replace(line, subcommand, subcommand+"-o="+dir+" ", 1)
+	} else {
+		line += " -raft.artifacts=" + dir
 	}
-	return "nothing ran", nil
+
+	output, _ := s.run(line) // The exit status depends on whether the bug is declared as a known issue.
+	found, err := results.Read(dir)
+	require.NoError(t, err, "%s\n%s", line, output)
+	require.Empty(t, found.Unfinished, "%s\n%s", line, output)
+	return found, output
 }

@@ -1,0 +1,150 @@
+package docs
+
+import (
+	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// findings has the evidence for each command in findings.md, by the part of .ci/full that runs it.
+var findings = map[string][]finding{
+	"hashicorp": {
+		{words: "TestCandidateGetsSnapshot", isTest: true},
+		{words: "TestTransferTargetLoses", isTest: true},
+		{words: "TestSlowHeartbeatHandler", isTest: true},
+		{words: "TestHalfSavedVote", isTest: true},
+		{words: "TestAppendsInSuccessorsTerm", isTest: true},
+		{words: "TestReplicatesInSuccessorsTerm", isTest: true},
+		{words: "TestNonVoterConfirmsLeader", isTest: true},
+		{words: "TestBackoffOutlastsOutage", isTest: true},
+		{words: "TestSendsSuccessorsEntries", isTest: true},
+		{words: "TestFailedWriteAfterTruncation", isTest: true},
+		{words: "TestConflictInTrailingLogs", isTest: true},
+		{words: "TestMonotonicStoreLosesEntries", isTest: true},
+		{words: "TestSnapshotRevertsConfiguration", isTest: true},
+		{words: "TestUnstoredConfiguration", isTest: true},
+		{words: "TestTransferNeverEnds", isTest: true},
+		{words: "TestQueuedAtShutdown", isTest: true},
+		{
+			words: "hashicorp bit-flip.json", property: "Linearizability",
+			anomaly: checker.UnwrittenValue, pattern: `raft\.db`,
+		},
+	},
+	"manual": {
+		{
+			words: "hashicorpraft SlowElections", property: "Term Monotonicity",
+			fact: raftiface.FactConcurrentTermChanges,
+		},
+		{words: "hashicorpraft LateAnswers", property: "Read Index", fact: raftiface.FactCountsEarlierReplies},
+		{words: "hashicorpraft LongDivergence", property: "Efficiency", fact: raftiface.FactBacktracksByOne},
+		{
+			words: "hashicorpraft TermChange", property: "Catch-Up Liveness",
+			fact: raftiface.FactRejectsAfterSnapshot, pattern: `failed to get previous log`,
+		},
+		{
+			words: "hashicorpraft ConflictAtSnapshot", property: "Catch-Up Liveness",
+			fact: raftiface.FactRejectsAfterSnapshot, pattern: `previous log term mis-match`,
+		},
+		{
+			words: "hashicorpraft LateInstall", property: "Snapshot Monotonicity",
+			fact: raftiface.FactInstallsOlderSnapshot,
+		},
+		{words: "hashicorpraft CandidateUnknown", property: "Election Liveness", fact: raftiface.FactUnknownCandidate},
+		{words: "hashicorpraft LeaderIsNeeded", property: "Election Liveness", fact: raftiface.FactUncommittedRemoval},
+		{words: "hashicorpraft LateRequest", property: "Progress", fact: raftiface.FactObeysLateTimeoutNow},
+		{
+			words: "blocked-pipeline.json", property: "Stuck",
+			fact: raftiface.FactStopsAfterRejection, pattern: `waitShutdown`,
+		},
+		{words: "etcdraft OneWay", property: "Read Index", fact: raftiface.FactUnconfirmedRead},
+		{words: "etcdraft Bridge", property: "Progress", fact: raftiface.FactIgnoresOlderTerm},
+		{words: "removed-disrupts.json", property: "Congestion", fact: raftiface.FactFormerVoterDisrupts},
+		{words: "TestLeaderOfTwoRemovesItself", isTest: true},
+		{words: "dragonboat Bridge", property: "Progress"},
+		{words: "dragonboat LongDivergence", property: "Efficiency"},
+		{words: "c-raft Figure8Committed", property: "Commit Quorum", fact: raftiface.FactCommitsEarlierTerm},
+		{words: "c-raft SuccessorGone", property: "Progress", fact: raftiface.FactTransferOvertakesEntries},
+		{words: "SlowElections c-raft", property: "Feature", fact: raftiface.FactRetriesWithoutPreVote},
+		{words: "c-raft LongDivergence", property: "Efficiency"},
+		{words: "pysyncobj VoteSurvivesCrash", property: "Persist Before Reply"},
+		{words: "pysyncobj Figure8Committed", property: "Commit Quorum", fact: raftiface.FactCommitsEarlierTerm},
+		{words: "pysyncobj OldReplies", property: "Commit Quorum"},
+		{words: "pysyncobj Bridge", property: "Progress", fact: raftiface.FactIgnoresOlderTerm},
+		{words: "pysyncobj LongDivergence", property: "Catch-Up Liveness"},
+		{words: "liferaft VoteSurvivesCrash", property: "Persist Before Reply"},
+		{words: "liferaft LongerOlderLog", property: "State Machine Safety"},
+		{words: "liferaft LateAppends", property: "Acknowledged Entries"},
+		{words: "liferaft Figure8Committed", property: "Commit Quorum"},
+		{words: "liferaft Bridge", property: "Progress"},
+	},
+	"etcd-bugs": {
+		{words: "TestLeadsTermTwice", isTest: true},
+		{words: "TestSoleVoterReadsEarly", isTest: true},
+		{words: "lost_rename.py", pattern: `\[30, 30, 1\]`},
+		{words: "etcd repeated", pattern: `got 2 puts`},
+		{words: "etcd serializable.json", property: "Linearizability", fact: raftiface.FactStaleReadInPartition},
+		{words: "etcd 14370.json", property: "Linearizability", pattern: `member/wal/\S+\.wal`},
+	},
+	"languages": {
+		{
+			words: "pysyncobj power-loss.json", property: "Linearizability",
+			anomaly: checker.LostWrite, pattern: `journal`,
+		},
+		{words: "pysyncobj large-value.json", property: "Service Liveness", pattern: `mmap slice assignment`},
+		{words: "pysyncobj late-answer.json", property: "Service Liveness", pattern: `assert idx > self`},
+		{words: "pysyncobj silent-connection.json", property: "Service Liveness", pattern: `TCP 4321`},
+	},
+	"ra": {
+		{words: "ra new-leader.json", property: "Linearizability", anomaly: checker.StaleRead},
+		{words: "forgotten.sh", pattern: `name_not_registered`},
+	},
+	"old-etcd": {
+		{words: "etcd 20418.json", property: "Linearizability", anomaly: checker.StaleRead},
+		{words: "etcd 18089.json", property: "Watch Completeness", pattern: `^.*delete\(`},
+		{words: "etcd 14685.json", property: "Write Once"},
+		{words: "etcd 20221.json", property: "Watch Start"},
+		{words: "etcd 15271.json", property: "Watch Order"},
+		{words: "etcd 13766.json", property: "Equal Copies"},
+	},
+	"nats": {
+		{words: "nats repeated", pattern: `2: with an ID\n3: without an ID`},
+		{words: "nats corrupt-block.json", property: "Watch Completeness", pattern: `msgs/\d+\.blk`},
+		{words: "nats power-loss.json", property: "Watch Agreement", pattern: `streams/log/meta\.inf`},
+		{words: "nats failed-write.json", property: "Watch Completeness", pattern: `Partial cache`},
+	},
+	"ovsdb": {
+		{words: "failed_write.py", pattern: `advances commit index`},
+		{words: "repeated.py", pattern: `rows: [2-9]`},
+		{words: "backlog.json", property: "Service Liveness", pattern: `(?s)raft-backlog-kB:\d{5}.*rejecting term`},
+	},
+	"dqlite": {
+		{words: "overlap.sh", pattern: `first index should have been`},
+		{words: "dqlite lost-reply.json", property: "Linearizability", fact: raftiface.FactDuplicateAfterDisconnect},
+		{words: "dqlite closed-connection.json", property: "Service Liveness", pattern: `receive: header: EOF`},
+		{words: "dqlite old-leader.json", property: "Linearizability", fact: raftiface.FactStaleReadInPartition},
+	},
+	"zookeeper": {
+		{
+			words: "zookeeper power-loss.json", property: "Recovery",
+			pattern: `(?s)Unable to run quorum server.*snapshot\.0`,
+		},
+	},
+	"databases": {
+		{words: "stores sealed", pattern: `start 3, .*segment is sealed`},
+		{words: "stores created", pattern: `file size too small`},
+		{words: "stores overwritten", pattern: `found \[Term:1\W+Index:3\]`},
+		{words: "stores unreadable", pattern: `snap\.broken: snap: no available`},
+		{words: "damage badger", pattern: `Create a new file`},
+		{words: "damage compaction", pattern: `Get: Key not found`},
+		{words: "damage manifest", pattern: `file does not exist for table`},
+		{words: "damage checksum", pattern: `manifest has checksum mismatch`},
+		{words: "damage goleveldb", pattern: `manifest corrupted`},
+		{words: "damage pogreb", pattern: `Get: "", <nil>`},
+		{words: "damage pogreb-close", pattern: `opening main index`},
+		{words: "damage diskv", pattern: `Has: false`},
+		{words: "damage wal", pattern: `Open: log corrupt`},
+		{words: "damage wal-zeros", pattern: `interr(\\x00){5}", <nil>`},
+		{words: "damage buntdb", pattern: `Open: invalid database`},
+		{words: "damage buntdb-sync", pattern: `invalid argument\nUpdate: <nil>`},
+		{words: "damage bolt", pattern: `Open: invalid database`},
+	},
+}
