@@ -191,3 +191,14 @@ func TestLongExcusedRunIsReplayedOnlyOnRequest(t *testing.T) {
 	require.True(t, isReplayed(Plan{}, "", long))
 	require.True(t, isReplayed(Plan{Seeds: 1, IsSingleScenario: true}, "why", long))
 }
+
+func TestCongestedRunIsReplayedOnlyIfItCounts(t *testing.T) {
+	s := &task{Driver: newDriver(t, Plan{}, raftiface.Implementation{})}
+	var r run
+	r.Failure = &rules.Failure{Property: rules.Congestion}
+	r.Bytes = maxUncountedBytes + 1
+	require.True(t, s.claimReplay(r))
+
+	r.Excuse = "only a warning"
+	require.False(t, s.claimReplay(r))
+}

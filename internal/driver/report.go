@@ -117,6 +117,10 @@ func (s *task) withContents(ctx context.Context, failed worker.Answer) worker.An
 // times as many events, and a replay with their contents costs as much as dozens of other runs.
 const maxExcusedEvents = 20_000
 
+// maxUncountedBytes likewise limits the traffic of a run that is excused or only has a warning. A congested run can
+// send hundreds of megabytes, and its replays would hold up the test for minutes.
+const maxUncountedBytes = 100 << 20
+
 // claimReplay reports whether the driver should replay a failed run, and records that in the policy. Without a replay,
 // the report lacks the contents of messages until the user runs the replay command.
 func (s *task) claimReplay(r run) bool {
@@ -128,6 +132,9 @@ func (s *task) claimReplay(r run) bool {
 	}
 	isAskedFor := s.plan.IsSingleScenario && s.plan.Seeds == 1
 	if r.IsExcused() && r.Events > maxExcusedEvents && !isAskedFor {
+		return false
+	}
+	if !r.Failed() && r.Bytes > maxUncountedBytes && !isAskedFor {
 		return false
 	}
 	return s.policy.claimReplay(r.Run)
