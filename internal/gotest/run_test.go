@@ -295,7 +295,7 @@ func TestOnlyEfficientImplementationsFailForCosts(t *testing.T) {
 		flags := []string{fmt.Sprint("-raft.isolate=", isolate), "-raft.artifacts=" + t.TempDir()}
 		out, passed := runTests(t, "Costs", flags...)
 		require.False(t, passed)
-		require.Contains(t, out, "  class:     cost\n")
+		require.Contains(t, out, "  class:     performance\n")
 
 		out, passed = runTests(t, "Costs", append(flags, "-child.wasteful")...)
 		require.True(t, passed)

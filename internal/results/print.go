@@ -140,7 +140,7 @@ func writeFullCause(w io.Writer, title string, g Group, maxFacts int) {
 func writeDetails(w io.Writer, g Group, maxFacts int) {
 	run := g.Runs[0]
 	for _, line := range slices.Concat(factsOf(withoutChoicesFact(run), maxFacts), run.Failure.Path.Lines()) {
-		fmt.Fprintf(w, "     %s\n", line)
+		writeFact(w, line)
 	}
 
 	writeField(w, "size:", g.Size)
@@ -164,6 +164,14 @@ func withoutChoicesFact(run Run) Run {
 	return run
 }
 
+// maxFactWidth is more than raftcheck's own sentences need. A panic can dump a whole data structure into one line,
+// which only the report should have in full.
+const maxFactWidth = 600
+
+func writeFact(w io.Writer, line string) {
+	fmt.Fprintf(w, "     %s\n", shorten(line, maxFactWidth))
+}
+
 // writeField writes a labeled value, unless it is empty.
 func writeField(w io.Writer, label, value string) {
 	if value != "" {
@@ -176,7 +184,7 @@ func writeBriefCause(w io.Writer, title string, run Run) {
 	fmt.Fprintf(w, "%s, such as %s with seed %d\n", title, run.Name(), run.Seed)
 	facts := linesOf(slices.Concat(run.Failure.Causes, run.Failure.What))
 	for _, line := range firstN(facts, briefLines) {
-		fmt.Fprintf(w, "     %s\n", line)
+		writeFact(w, line)
 	}
 	writeField(w, "replay:", run.Replay)
 	writeField(w, "excuse:", run.Declaration)

@@ -81,6 +81,13 @@ func TestObservationWithoutCausesIsCutToItsShare(t *testing.T) {
 	require.Equal(t, what[:4], factsOf(run, 4))
 }
 
+func TestHugePanicMessageIsCut(t *testing.T) {
+	message := "panic: " + strings.Repeat("0x17, ", 2000)
+	text := printed(t, Line{Run: &Run{Failure: &rules.Failure{Property: rules.NoPanic, What: []string{message}}}})
+	require.Contains(t, text, "panic: 0x17, ")
+	require.Less(t, len(text), len(message)/4)
+}
+
 func printed(t *testing.T, lines ...Line) string {
 	var text strings.Builder
 	require.NoError(t, Of(lines...).Print(&text, PrintOptions{}))

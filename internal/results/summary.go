@@ -32,7 +32,12 @@ func (r *Results) Summary() (lines []string) {
 }
 
 func (r *Results) verdictLine(e Evidence) string {
-	return fmt.Sprintf("%s: %s%s", r.Verdict(), e.describeScenarios(), r.describeCaveats())
+	verdict := r.Verdict()
+	counts := e.describeScenarios() + r.describeCaveats()
+	if verdict == NotChecked && e.Scenarios[ScenarioPassed] > 0 { // The counts alone would read like a pass.
+		counts = "the test is incomplete, although " + counts
+	}
+	return fmt.Sprintf("%s: %s", verdict, counts)
 }
 
 // describeCaveats returns the end of the last line, which counts the runs that neither failed nor passed cleanly. It is

@@ -16,7 +16,7 @@ const (
 	Contract Class = "contract"
 	// Performance: the replicas needed more messages, bytes, storage or time than the bound. A correct Raft
 	// may do that.
-	Performance Class = "cost"
+	Performance Class = "performance"
 	// NoVerdict: the run says nothing about the implementation.
 	NoVerdict Class = "no verdict"
 )

@@ -103,7 +103,7 @@ func (r *readability) describeGuesses(of messageParts) string {
 	if len(all) == 0 {
 		return ""
 	}
-	return "raftcheck read " + strings.Join(all, "; ")
+	return "note: raftcheck read " + strings.Join(all, "; ")
 }
 
 // Advice says what to do about messages that raftcheck cannot read.

@@ -104,7 +104,7 @@ func voteTwice(s *script) *Checker {
 
 func TestFailureNamesItsGuesses(t *testing.T) {
 	facts := voteTwice(elected()).First.Facts
-	require.Equal(t, "raftcheck read Ok as VoteGranted", facts[len(facts)-1])
+	require.Equal(t, "note: raftcheck read Ok as VoteGranted", facts[len(facts)-1])
 }
 
 func TestUnclearAnswerEndsTheGuess(t *testing.T) {

@@ -41,7 +41,7 @@ func TestInterrupted(t *testing.T) {
 	require.Equal(t, cli.NotChecked, command.ProcessState.ExitCode(), "%s%s", &stdout, &stderr)
 	life.RequireEnd(t)
 	require.Contains(t, stdout.String(), "interrupted (terminated): 2 of 3 scenarios did not run\n")
-	require.Contains(t, stdout.String(), "not checked: 1 of 1 scenario passed\n")
+	require.Contains(t, stdout.String(), "not checked: the test is incomplete, although 1 of 1 scenario passed\n")
 	left, err := os.ReadDir(temp)
 	require.NoError(t, err)
 	require.Empty(t, left, "temporary files")

@@ -175,7 +175,7 @@ func TestCheckoutsWithoutService(t *testing.T) {
 	require.Equal(t, 2, exit)
 	require.Regexp(t, `suite kv: The key-value server in kvraft is not tested: it does not build: `+
 		`.*server.go:\d+:\d+: undefined: undefined\n`, stdout)
-	require.Contains(t, stdout, "\nnot checked: 2 of 2 scenarios passed, 1 skipped")
+	require.Contains(t, stdout, "\nnot checked: the test is incomplete, although 2 of 2 scenarios passed, 1 skipped")
 
 	replaceIn(t, server, "undefined()\n", "")
 	replaceIn(t, filepath.Join(dir, "src", "kvraft", "client.go"), "Get(key string) string { return",

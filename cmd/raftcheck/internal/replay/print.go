@@ -67,7 +67,7 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 
 	switch failed := o.Violation(); {
 	case failed != nil && failed.Failure.Property != property:
-		return cli.Failed, fmt.Sprintf("FAILS DIFFERENTLY: %s is violated instead of %s. "+
+		return cli.Failed, fmt.Sprintf("FAILS DIFFERENTLY: the failure is now %s instead of %s. "+
 			"This may be the same bug or another one.", failed.Failure.Property, property)
 	case o.Variation != nil:
 		return cli.Failed, fmt.Sprintf("STILL FAILS: %s.\nContinue with the replay command above.", counts)

@@ -107,7 +107,7 @@ func (r *replay) run(ctx context.Context, stdout, stderr io.Writer) (exit int, e
 	}
 	f := r.failure
 	terminal.Println(stdout, terminal.Printable(
-		fmt.Sprintf("Replaying %s/%s, seed %d, which violated %s.", f.Suite, f.Scenario, f.Seed, f.Property)))
+		fmt.Sprintf("Replaying %s/%s, seed %d, which failed with %s.", f.Suite, f.Scenario, f.Seed, f.Property)))
 	if r.debugFlags.isOn {
 		return r.debug(ctx, stdout, stderr)
 	}
