@@ -39,7 +39,8 @@ func (s *task) replay(ctx context.Context, failed run, shrinks bool) (run, strin
 			if err == nil && isSame(third, failed.Answer) {
 				failed.Answer = third
 				return failed, "only after the earlier runs in the same process, " +
-					"so some state survives between runs. The replay command includes the earlier runs"
+					"so some state, such as a global variable or rand.Rand, survives between runs. " +
+					"The failure still counts, and the replay command includes the earlier runs"
 			}
 		}
 	}

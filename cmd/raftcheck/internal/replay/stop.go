@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
@@ -82,7 +83,11 @@ func lastContradiction(file *runfile.File) (s stop, found bool) {
 		return s, true
 	}
 
-	for _, fact := range slices.Backward(file.Moment.Facts) {
+	facts := slices.Backward(file.Moment.Facts)
+	if file.Failure != nil && file.Failure.Property == string(rules.ElectionSafety) {
+		facts = slices.All(file.Moment.Facts) // Either leader may be the wrong one, so stop before both.
+	}
+	for _, fact := range facts {
 		if fact.Replica >= 0 {
 			return lastInput(file, fact.Replica, fact.At), true
 		}
