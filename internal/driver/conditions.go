@@ -19,6 +19,7 @@ func (s *task) conditions(r results.Run) saved.Conditions {
 		Version: project.Version(), Declared: s.declared(), Operations: saved.Operations(r),
 		Decoded: r.MessagesRead > 0, Unreadable: r.Unreadable, IncompleteRules: r.IncompleteRules,
 	}
+	c.AddUnmet(r)
 	if s.Scenario.Vary != nil {
 		if sc := s.Scenario.Vary(r.Seed, s.impl); sc.Encode != nil {
 			c.Schedule = hashOf(sc.Encode())

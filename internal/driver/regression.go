@@ -38,7 +38,7 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
 		if err != nil {
 			return r, err
 		}
-		if r.Failed() || shown.NotReached != "" && r.NotReached == "" {
+		if r.Failed() || !s.reachesTarget(shown.Run) && s.reachesTarget(r.Run) {
 			shown = r
 		}
 		shown.Variations = r.Variation
@@ -49,9 +49,17 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
 	}
 	s.options.Variation = shown.Variation
 	if !shown.Failed() && s.regression.Failure != nil && ctx.Err() == nil {
-		shown.NotReached = cmp.Or(s.auditRegression(runs), shown.NotReached)
+		shown.NotReached = cmp.Or(s.auditRegression(runs), s.regression.Failure.NotReachedBy(shown.Run))
 	}
 	return shown, nil
+}
+
+// reachesTarget reports whether a run has reached the target state of the task's regression.
+func (s *task) reachesTarget(r results.Run) bool {
+	if f := s.regression.Failure; f != nil {
+		return f.NotReachedBy(r) == ""
+	}
+	return r.NotReached == ""
 }
 
 // isSavedFailure reports whether a failed run is exactly the one that the task's regression has saved. The user knows
@@ -69,6 +77,7 @@ func (s *task) inheritCounts(failed results.Run) {
 	dir := filepath.Dir(failed.Report)
 	if again, err := saved.Read(dir); err == nil {
 		again.Before = s.regression.Failure.Before
+		again.Conditions.Unmet = s.regression.Failure.Conditions.Unmet
 		_ = again.Write(dir) // A replay tells the user if counts are missing.
 	}
 }

@@ -88,6 +88,7 @@ func (s *task) answer(ctx context.Context, request *saved.Request) error {
 	if err != nil {
 		return err
 	}
+	r.NotReached = f.NotReachedBy(r.Run)
 	if err := s.keep(&r); err != nil {
 		return err
 	}

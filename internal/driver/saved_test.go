@@ -189,3 +189,48 @@ func TestFailuresThatBecomeUnchecked(t *testing.T) {
 		}
 	}
 }
+
+func TestShrunkFailureNeedsOnlyThePreconditionsThatItMet(t *testing.T) {
+	type unmet = []rules.Precondition
+	const write, snapshot = rules.AcknowledgedWrite, rules.ReceivedSnapshot
+	for name, c := range map[string]struct {
+		schedule    string
+		before, now unmet
+		stopsWrites bool
+		passes      bool
+	}{
+		"the same is unmet": {schedule: "shrunk", before: unmet{write}, now: unmet{write}, passes: true},
+		"less is unmet":     {schedule: "shrunk", before: unmet{write, snapshot}, now: unmet{snapshot}, passes: true},
+		"more is unmet":     {schedule: "shrunk", before: unmet{write}, now: unmet{write, snapshot}},
+		"all was met":       {schedule: "shrunk", now: unmet{write}},
+		"steps are skipped": {schedule: "shrunk", before: unmet{rules.Essential}, now: unmet{rules.Essential}},
+		"no write works":    {schedule: "shrunk", before: unmet{write}, now: unmet{write}, stopsWrites: true},
+		"not shrunk":        {before: unmet{write}, now: unmet{write}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, r, f := savedTask(t)
+			f.Options.Schedule = c.schedule
+			f.Conditions.Operations = []string{"put"}
+			failed := s.Result(f.Seed, 3, &rules.Failure{Property: f.Property})
+			failed.Unmet = c.before
+			answerWith(s, slices.Repeat([]results.Run{failed}, 10)...)
+			_, err := s.measure(t.Context(), f, failed, saved.Counts{}, time.Minute)
+			require.NoError(t, err)
+
+			r.NotReached = "something is missing"
+			r.Unmet = c.now
+			r.Kinds = []string{"put"}
+			if c.stopsWrites {
+				r.Kinds = nil
+			}
+			audit := s.newAudit(f, r)
+			require.Equal(t, c.passes, audit.counts.Passed == 1 && len(audit.result()) == 0)
+
+			answerWith(s, r)
+			s.asRegression(&saved.Regression{Failure: f})
+			shown, err := s.runRegression(t.Context(), f.Seed)
+			require.NoError(t, err)
+			require.Equal(t, c.passes, shown.NotReached == "", shown.NotReached)
+		})
+	}
+}

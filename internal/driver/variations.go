@@ -63,7 +63,7 @@ func countVariation(counts *saved.Counts, f *saved.Failure, r results.Run, isSam
 		counts.Failed++
 	case r.IsViolation():
 		counts.Other++
-	case !saved.Passes(r, f.Property) || !f.IsCheckedBy(r) || r.NotReached != "":
+	case !saved.Passes(r, f.Property) || !f.IsCheckedBy(r) || f.NotReachedBy(r) != "":
 		counts.Unchecked++
 	default:
 		counts.Passed++
@@ -71,7 +71,8 @@ func countVariation(counts *saved.Counts, f *saved.Failure, r results.Run, isSam
 }
 
 // measure continues counts with further variations of a failed run, until they suffice or the time is over. A fix can
-// only be confirmed against this failure rate, which cannot be measured once the user has edited the code.
+// only be confirmed against this failure rate, which cannot be measured once the user has edited the code. It also
+// adds the preconditions that the failing variations have not met to f.
 func (s *task) measure(
 	ctx context.Context, f *saved.Failure, failed results.Run, counts saved.Counts, limit time.Duration,
 ) (saved.Counts, error) {
@@ -82,6 +83,9 @@ func (s *task) measure(
 			return counts, err
 		}
 		isSame := r.Signature == failed.Signature && r.Excuse == failed.Excuse
+		if isSame {
+			f.Conditions.AddUnmet(r.Run)
+		}
 		countVariation(&counts, f, r.Run, isSame)
 		if counts.IsWellMeasured() {
 			break

@@ -72,6 +72,8 @@ type Run struct {
 
 	// NotReached says why the scenario did not reach its target state. It is "" if it did.
 	NotReached string `json:"not_reached,omitempty"`
+	// Unmet has the preconditions that the run has not met, even if it failed.
+	Unmet []rules.Precondition `json:"unmet,omitempty"`
 	// Faults is the number of faults that took effect.
 	Faults int `json:"faults"`
 	// Guarantees says how often the probes of a random schedule have checked each guarantee, such as "restarts".

@@ -26,6 +26,8 @@ type Result struct {
 	Abandoned bool
 	// NotReached says why the scenario did not reach its target state. It is "" if the scenario did.
 	NotReached string
+	// Unmet has the preconditions that the run has not met, even if it failed.
+	Unmet []Precondition
 	// FaultsInEffect is the number of faults that took effect: a node crashed, a link was cut, a save was delayed.
 	// Healing, skipped faults and crash points that no save reached do not count.
 	FaultsInEffect int

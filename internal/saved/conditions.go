@@ -27,6 +27,27 @@ type Conditions struct {
 	Decoded         bool             `json:"decoded,omitempty"`
 	Unreadable      []string         `json:"unreadable,omitempty"`
 	IncompleteRules []rules.Property `json:"incomplete_rules,omitempty"`
+	// Unmet has the preconditions without which the failure has occurred, in the saved run or in a variation.
+	Unmet []rules.Precondition `json:"unmet,omitempty"`
+}
+
+// AddUnmet adds the preconditions that a failed run has not met.
+func (c *Conditions) AddUnmet(failed results.Run) {
+	c.Unmet = slices.Concat(c.Unmet, failed.Unmet)
+	slices.Sort(c.Unmet)
+	c.Unmet = slices.Compact(c.Unmet)
+}
+
+// NotReachedBy returns why a run has missed the target state of the failure, or "" if it has not. A shrunk schedule may
+// be too short for some preconditions of its scenario, so it need not meet those that the failure did not need.
+func (f *Failure) NotReachedBy(r results.Run) string {
+	isNeeded := func(p rules.Precondition) bool {
+		return p == rules.Essential || !slices.Contains(f.Conditions.Unmet, p)
+	}
+	if f.Options.Schedule == "" || len(r.Unmet) == 0 || slices.ContainsFunc(r.Unmet, isNeeded) {
+		return r.NotReached
+	}
+	return ""
 }
 
 // Operations returns the kinds of operations that the clients and the administrator have completed in a run.

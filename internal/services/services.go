@@ -176,7 +176,7 @@ func (c *Services) finalReads(reader *clients.Client) {
 
 	unproven, hasWritten := c.pool.UnprovenWrites()
 	if unproven != nil && !hasWritten {
-		c.NoteNotReached("every write in the scenario returned an error")
+		c.NoteNotReached(rules.AcknowledgedWrite, "every write in the scenario returned an error")
 	}
 	for _, op := range unproven {
 		writer := c.ports[op.Client].Load() // another client than the reader, which must ask the servers

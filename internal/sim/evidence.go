@@ -21,6 +21,7 @@ type evidence struct {
 	guarantees   map[string]int // how often each was checked
 	transfers    []rules.Transfer
 	combinations []rules.Combination
+	unmet        []rules.Precondition
 }
 
 // skipSteps is the value of panics that end the steps of a scenario without a failure.
@@ -35,13 +36,19 @@ func (s *Sim) Require(ok bool, format string, args ...any) {
 		return
 	}
 	why := fmt.Sprintf(format, args...)
-	s.NoteNotReached(why)
+	s.NoteNotReached(rules.Essential, why)
 	s.Note("not reached: %s", why)
 	panic(skipSteps{})
 }
 
 // NoteNotReached records that the run has not reached its target state. Unlike [Sim.Require], it skips no step.
-func (s *Sim) NoteNotReached(why string) { s.evidence.notReached.CompareAndSwap(nil, &why) }
+func (s *Sim) NoteNotReached(unmet rules.Precondition, why string) {
+	s.evidence.notReached.CompareAndSwap(nil, &why)
+
+	s.evidence.mu.Lock()
+	defer s.evidence.mu.Unlock()
+	s.evidence.unmet = append(s.evidence.unmet, unmet)
+}
 
 // NoteInstall records that a replica has received a snapshot, or may have.
 func (s *Sim) NoteInstall() { s.evidence.installed.Store(true) }

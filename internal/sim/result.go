@@ -45,6 +45,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	r.Guarantees = maps.Clone(s.evidence.guarantees)
 	r.Combinations = slices.Clone(s.evidence.combinations)
 	r.Transfers = slices.Clone(s.evidence.transfers)
+	r.Unmet = slices.Clone(s.evidence.unmet)
 	s.evidence.mu.Unlock()
 	if why := s.evidence.notReached.Load(); why != nil {
 		r.NotReached = *why

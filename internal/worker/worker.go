@@ -232,6 +232,7 @@ func (w Worker) summarize(result *rules.Result, o Options, seed uint64) results.
 	r.Unreadable = result.Rules.Unread
 
 	r.NotReached = result.NotReached
+	r.Unmet = result.Unmet
 	r.Faults = result.FaultsInEffect
 	r.Guarantees = result.Guarantees
 	r.Store = result.Store

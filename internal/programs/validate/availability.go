@@ -8,6 +8,7 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -116,7 +117,8 @@ func (v *Validator) checkMinorities(client *workload.Client) {
 	minoritySize := v.cluster.FaultTolerance()
 	if minoritySize <= 0 {
 		if len(members) < v.cluster.InitialSize {
-			v.sim.NoteNotReached(fmt.Sprintf("only members %v were left, too few to tolerate a failure", members))
+			v.sim.NoteNotReached(rules.EnoughMembers,
+				fmt.Sprintf("only members %v were left, too few to tolerate a failure", members))
 		}
 		return
 	}

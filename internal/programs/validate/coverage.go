@@ -56,7 +56,7 @@ func (v *Validator) retryAdminOperation(name string) {
 		return client.RunAdminOperation(targets.current(), name)
 	})
 	if !succeeded {
-		v.sim.NoteNotReached(fmt.Sprintf("%s never succeeded", name))
+		v.sim.NoteNotReached(rules.Essential, fmt.Sprintf("%s never succeeded", name))
 		v.notes = append(v.notes, fmt.Sprintf("in one run, %s never succeeded, even without faults. %s",
 			name, v.describeLastError(began)))
 	}
@@ -104,7 +104,7 @@ func (v *Validator) UseLargeValues(size int) {
 		return
 	}
 
-	v.sim.NoteNotReached(fmt.Sprintf("no server accepted a value of %d bytes", size))
+	v.sim.NoteNotReached(rules.Essential, fmt.Sprintf("no server accepted a value of %d bytes", size))
 	v.notes = append(v.notes, fmt.Sprintf("no server accepted a value of %d bytes. If the program has a lower "+
 		"limit, set %s. %s", size, v.cluster.Program.NameOf("Program.MaxValueSize"), v.describeLastError(began)))
 }

@@ -19,9 +19,7 @@ func (v *Validator) CompleteResult(r *rules.Result) {
 	r.Hints = slices.Concat(r.Hints, v.hints(r))
 	r.Rules.Unread = nil // The hints have described the undecoded messages.
 	r.Program = new(v.totalEvidence())
-	if r.NotReached == "" && r.Failure == nil {
-		r.NotReached = v.missedTargetState()
-	}
+	v.checkPreconditions(r)
 	r.Files = v.files()
 	v.reclassifyResult(r)
 }
@@ -37,27 +35,39 @@ func (v *Validator) totalEvidence() rules.ProgramEvidence {
 	return total
 }
 
-// missedTargetState returns why the run has not tested what its scenario is for, or "" if it has.
-func (v *Validator) missedTargetState() string {
+// checkPreconditions records in which ways the run has not tested what its scenario is for.
+func (v *Validator) checkPreconditions(r *rules.Result) {
+	miss := func(unmet rules.Precondition, why string) {
+		r.Unmet = append(r.Unmet, unmet)
+		if r.NotReached == "" && r.Failure == nil {
+			r.NotReached = why
+		}
+	}
+
 	cluster := v.cluster.Stats()
 	changes := v.operator.Stats()
 	traffic := v.workload.Stats()
-	switch {
-	case traffic.AimsAtAdmin && cluster.Interrupted == 0:
-		return "no crash hit a server during an administrative operation"
-	case changes.Requested > 0 && changes.Joined+changes.Left == 0:
-		return "every membership change was skipped, because it would have been unsafe at that point"
-	case v.cluster.Program.CorruptsFiles && !v.corruption.wasTested:
-		return "no corruption made the server exit, or hit a value that the server could then be asked for"
-	case traffic.HasBusyClients && traffic.BusyWrites == 0:
-		return "no background write was acknowledged"
-	case cluster.AwaitedProgress && !cluster.SyncedInCatchUp:
-		return "no server synced a file while it caught up"
-	case cluster.AwaitedProgress && v.cluster.Program.Decode != nil && cluster.Snapshots == 0:
-		return "no server received a snapshot. Let the program take one after about 50 writes, " +
-			"and keep few older entries"
+	if traffic.AimsAtAdmin && cluster.Interrupted == 0 {
+		miss(rules.InterruptedAdmin, "no crash hit a server during an administrative operation")
 	}
-	return ""
+	if changes.Requested > 0 && changes.Joined+changes.Left == 0 {
+		miss(rules.ChangedMembers,
+			"every membership change was skipped, because it would have been unsafe at that point")
+	}
+	if v.cluster.Program.CorruptsFiles && !v.corruption.wasTested {
+		miss(rules.Essential,
+			"no corruption made the server exit, or hit a value that the server could then be asked for")
+	}
+	if traffic.HasBusyClients && traffic.BusyWrites == 0 {
+		miss(rules.AcknowledgedWrite, "no background write was acknowledged")
+	}
+	if cluster.AwaitedProgress && !cluster.SyncedInCatchUp {
+		miss(rules.SyncedInCatchUp, "no server synced a file while it caught up")
+	}
+	if cluster.AwaitedProgress && v.cluster.Program.Decode != nil && cluster.Snapshots == 0 {
+		miss(rules.ReceivedSnapshot,
+			"no server received a snapshot. Let the program take one after about 50 writes, and keep few older entries")
+	}
 }
 
 // hints returns notes about what the run could not check, or has tolerated. The most important ones come first.

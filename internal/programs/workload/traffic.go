@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/clients"
+	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
 // SetWorkload scales the pauses of the busy clients, and sets the Deletes and Burst of [clients.Behavior].
@@ -163,7 +164,8 @@ func (w *Workload) Load(n, valueBytes int, within time.Duration) {
 	w.sim.Note("%d new keys are written", written)
 	w.loadedKeys = append(w.loadedKeys, l.keys...)
 	if written < min(n, sufficientLoad) {
-		w.sim.NoteNotReached(fmt.Sprintf("the program accepted only %d of %d new keys in %v", written, n, within))
+		w.sim.NoteNotReached(rules.CompletedLoad,
+			fmt.Sprintf("the program accepted only %d of %d new keys in %v", written, n, within))
 	}
 }
 
