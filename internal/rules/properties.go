@@ -212,7 +212,7 @@ var properties = map[Property]struct {
 	EqualCopies: {Safety,
 		"without faults, each server's local copy must converge to the values that clients read"},
 	EqualStates:     {Safety, "servers that have applied the same entries must have the same state (§2)"},
-	Recovery:        {Safety, "a server must be able to restart after a power loss or a kill"},
+	Recovery:        {Safety, "a server must be able to restart after a power loss, a kill or a disk error"},
 	ClerkResult:     {Safety, "a clerk must return the errors that the lab specifies (6.5840 lab 2)"},
 	MutualExclusion: {Safety, "two clients must never hold the same lock at the same time (6.5840 lab 2)"},
 	Speed:           {Liveness, "without faults, most writes must be as fast as the lab requires (6.5840 lab 4)"},

@@ -79,7 +79,8 @@ type Cluster struct {
 	snapshots       atomic.Int64 // see Stats
 	interrupted     atomic.Int64 // see Stats
 
-	failedRecovery atomic.Pointer[Recovery] // see FailedRecovery
+	failedRecovery atomic.Pointer[Recovery]       // see FailedRecovery
+	failedProcess  atomic.Pointer[processFailure] // the first one that was reported
 
 	mu      sync.Mutex
 	members []int // sorted; guarded by mu

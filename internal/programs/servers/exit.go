@@ -103,7 +103,7 @@ func (c *Cluster) reportExit(in *sim.Instance, exit machine.Exit) {
 			f.Causes = append(f.Causes, s.DescribeStart())
 		}
 	}
-	c.sim.Report(f)
+	c.reportFailureOf(s, f)
 }
 
 // RestartDelay returns how long a server stays down after a number of exits in a row. The delay backs off

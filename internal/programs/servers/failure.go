@@ -91,3 +91,24 @@ func (c *Cluster) LimitFailure(what string, causes ...string) rules.Failure {
 
 // isErrorExit reports whether a result of [Cluster.ExitFailure] is an orderly exit, as opposed to a crash or a limit.
 func isErrorExit(f rules.Failure) bool { return f.Property == rules.ServerError && !f.External }
+
+// A processFailure is a failure of one server's process, such as an exit or a panic.
+type processFailure struct {
+	server  int
+	failure rules.Failure
+}
+
+// reportFailureOf fails the run because of a server's process.
+func (c *Cluster) reportFailureOf(s *Server, f rules.Failure) {
+	c.failedProcess.CompareAndSwap(nil, &processFailure{s.ID, f})
+	c.sim.Report(f)
+}
+
+// FailedServer returns the server whose process a failure is about. It returns false for any other kind of failure.
+func (c *Cluster) FailedServer(f *rules.Failure) (server int, ok bool) {
+	first := c.failedProcess.Load()
+	if first == nil || first.failure.Property != f.Property || first.failure.At != f.At {
+		return 0, false
+	}
+	return first.server, true
+}

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -15,7 +16,7 @@ type Recovery struct {
 	Server int           // set together with failure
 	Since  time.Duration // the time of the first crash
 
-	cause   string         // "a power loss" or "a kill"; "" if the server is not recovering
+	cause   string         // "a power loss", "a disk error" or "a kill"; "" if the server is not recovering
 	failure *rules.Failure // non-nil if the latest process that exited did so while starting
 }
 
@@ -26,6 +27,8 @@ func (c *Cluster) isStarting(status Status) bool {
 
 // beginRecovery is called when a process ends. If the process was still starting, the previous recovery continues.
 func (c *Cluster) beginRecovery(s *Server) {
+	diskFailed, _ := s.Machine.DiskErrors()
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -35,9 +38,10 @@ func (c *Cluster) beginRecovery(s *Server) {
 	switch {
 	case !s.status.keepsPower:
 		s.recovery.cause = "a power loss"
-		if s.recovery.Since == 0 {
-			s.recovery.Since = c.sim.Now()
-		}
+		s.recovery.Since = cmp.Or(s.recovery.Since, c.sim.Now())
+	case diskFailed: // A failed write can leave a partial record too.
+		s.recovery.cause = "a disk error"
+		s.recovery.Since = cmp.Or(s.recovery.Since, c.sim.Now())
 	case !s.status.hasExited && s.recovery.cause == "":
 		s.recovery.cause = "a kill"
 		s.recovery.Since = c.sim.Now()
@@ -77,7 +81,7 @@ func (c *Cluster) ReportFailedRecovery(s *Server) {
 
 	if recovery.failure != nil && !hasRecovered {
 		c.failedRecovery.CompareAndSwap(nil, &recovery)
-		c.sim.Report(*recovery.failure)
+		c.reportFailureOf(s, *recovery.failure)
 	}
 }
 

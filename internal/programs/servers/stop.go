@@ -11,7 +11,7 @@ import (
 // endProcess ends the process of a server whose instance has ended.
 func (c *Cluster) endProcess(s *Server) {
 	if report := s.Machine.SanitizerReport(); report != "" {
-		c.sim.Report(c.sanitizerFailure(s.Name(), report))
+		c.reportFailureOf(s, c.sanitizerFailure(s.Name(), report))
 	}
 	interrupted := s.EndAdminOperation()
 	if interrupted && !c.sim.HasEnded() {

@@ -111,10 +111,15 @@ func (v *Validator) losses() (byServer [][]servers.Loss) {
 	return byServer
 }
 
-// relevantLosses returns the power losses of each server within the time of a scope. It omits the minor losses if any
-// server has had a major one.
-func (v *Validator) relevantLosses(within scope) [][]servers.Loss {
+// relevantLosses returns the power losses of each server within the time of a scope. If one process has failed, only
+// those of its own disk count. It omits the minor losses if there is a major one.
+func (v *Validator) relevantLosses(f *rules.Failure, within scope) [][]servers.Loss {
 	byServer := v.losses()
+	if failed, ok := v.cluster.FailedServer(f); ok {
+		clear(byServer[:failed])
+		clear(byServer[failed+1:])
+	}
+
 	hasMajor := slices.ContainsFunc(slices.Concat(byServer...), func(l servers.Loss) bool {
 		return within.includes(l.At) && !l.AreMinor
 	})
@@ -135,9 +140,8 @@ func (v *Validator) describeLosses(r *rules.Result) []string {
 
 	within := v.scopeOf(r)
 	var lostContents, others []string
-	for i, losses := range v.relevantLosses(within) {
-		isUnrelated := property == rules.Recovery && i != within.servers[0]
-		if len(losses) == 0 || isUnrelated {
+	for i, losses := range v.relevantLosses(r.Failure, within) {
+		if len(losses) == 0 {
 			continue
 		}
 		for _, loss := range lossesToQuote(losses, property, within.from) {
