@@ -155,3 +155,22 @@ func TestWriteTo(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, got, "both names belong to one file")
 }
+
+func TestTearWritesIsAnOutcomeOfAPowerLoss(t *testing.T) {
+	fill := strings.Repeat("x", sectorSize-len("old"))
+	for unsynced, want := range map[string]string{"": "a=old", "new": "a=old...", fill + "yz": "a=old" + fill + ".."} {
+		change := func(d *Disk) {
+			f := create(t, d, "a")
+			f.Write(0, []byte("old"), nil)
+			f.Sync()
+			f.Write(f.Size(), []byte(unsynced), nil)
+		}
+		d := New()
+		change(d)
+		require.Len(t, d.TearWrites(), min(1, len(unsynced)))
+		require.Equal(t, want, describe(d))
+
+		possible, _ := outcomes(change)
+		require.Contains(t, possible, want)
+	}
+}

@@ -82,6 +82,7 @@ type write struct {
 	// A truncation or an allocation is in the journal.
 	position  int   // journal position of the resize; 0 for an ordinary write
 	minLength int64 // the smaller one of the old and the new length
+	torn      bool  // [Disk.TearWrites] has chosen to lose it.
 }
 
 // Path returns the latest path of the file, also after its removal.
@@ -286,7 +287,7 @@ func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
 		possible := w.at < lostFrom && (w.data != nil || lostFrom == math.MaxInt64)
 		isResize := w.position > 0
 		reachedDisk := i < kept[sector] && !w.failed
-		survives := possible && (r == nil || isResize || reachedDisk)
+		survives := possible && !w.torn && (r == nil || isResize || reachedDisk)
 		if survives {
 			f.apply(w)
 		}

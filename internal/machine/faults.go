@@ -23,6 +23,13 @@ func (m *Machine) Kill() {
 // LosePower ends the process, and destroys some of the changes that it has not synced. If the simulated disk has not
 // seen all changes, the files stay as they are, and [Cluster.MissedPowerLoss] says so.
 func (m *Machine) LosePower() []disk.Loss {
+	return m.losePower(func(d *disk.Disk) []disk.Loss { return d.PowerLoss(m.rand) })
+}
+
+// TearWrites is like [Machine.LosePower], with the outcome of [disk.Disk.TearWrites].
+func (m *Machine) TearWrites() []disk.Loss { return m.losePower((*disk.Disk).TearWrites) }
+
+func (m *Machine) losePower(damage func(*disk.Disk) []disk.Loss) []disk.Loss {
 	defer m.lock()()
 	if in := m.instance; in != nil {
 		in.destroy()
@@ -33,7 +40,7 @@ func (m *Machine) LosePower() []disk.Loss {
 		return nil
 	}
 	m.files.isStale = true
-	return m.files.disk.PowerLoss(m.rand)
+	return damage(m.files.disk)
 }
 
 // Wipe gives the machine an empty disk, and reboots it. The machine must not have a running process.

@@ -144,7 +144,8 @@ func (r *Result) addCheck() {
 
 	before := r.Failure
 	switch {
-	case before == nil:
+	case before == nil,
+		f.Property == Linearizability && before.Property == Linearizability: // A probe has ended the run early.
 		r.Failure = &f
 	case r.Check.Verdict == checker.Disputed, // The other failure may be a known issue, which passes.
 		f.Property == Linearizability && (before.Property.Class() != Safety || before.Property == Claim),

@@ -82,6 +82,7 @@ var families = []family{
 			(*generator).crashSome, (*generator).losePowerAtWrite, (*generator).crashAroundSave,
 			(*generator).losePowerAtAck, (*generator).losePowerAtAck, (*generator).flap,
 		},
+		guarantees: []sim.Guarantee{scenario.TornWrites},
 	},
 	{
 		name: "Disks", claim: "A slow, full or failing disk loses no acknowledged write, and the server recovers.",

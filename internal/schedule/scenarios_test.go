@@ -60,7 +60,7 @@ func TestFileMustFitItsSystem(t *testing.T) {
 		{action(`"do": "probe", "promises": ["quorums"]`), Raft, Service,
 			`has "quorums", but for a service the action supports only ["spare" "late" "speed"]`},
 		{action(`"do": "probe", "promises": ["late"]`), Service, Program,
-			`supports only ["spare" "minorities" "reconnects" "retries" "durable-retries" "durability"]`},
+			`supports only ["spare" "minorities" "reconnects" "retries" "durable-retries" "durability" "torn-writes"]`},
 		{`"clients": 2`, Program, Raft, `the test has a Raft, but the field "clients" is for another kind of system`},
 		{`"snapshot_every": 2`, Raft, Service, `the field "snapshot_every"`},
 		{`"operations": [{"at": "0s", "client": 1, "replica": 0, "kind": "get", "key": "a"}]`, Program, Service,

@@ -58,8 +58,9 @@
 // A service has only the guarantees spare, late and speed. A whole program has spare, minorities (each server is cut
 // off once, and the others accept writes), retries (a forwarded write takes effect only once, although its reply is
 // lost), durable-retries (even if the other servers restart meanwhile), durability (a write survives if all servers are
-// killed right after its acknowledgement) and reconnects (a majority recovers from a silent connection). A file with an
-// action or a guarantee for another kind of system is an error.
+// killed right after its acknowledgement), torn-writes (even if each server has recovered from a torn write before) and
+// reconnects (a majority recovers from a silent connection). A file with an action or a guarantee for another kind of
+// system is an error.
 //
 // Scenario Combinations enumerates the states and faults of a recovering replica. Each round is one action, whose
 // factors [github.com/raftcheck/raftcheck/internal/combination] explains:

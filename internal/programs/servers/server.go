@@ -57,14 +57,16 @@ type Status struct {
 	restartedOnExit  bool // see Stats
 
 	// These fields describe the latest process, and are reset at each start.
-	gotSIGTERM bool
-	keepsPower bool // The process ends without a power loss.
-	hasExited  bool // The process has ended by itself. For the Init command: with status 0.
+	gotSIGTERM  bool
+	tearsWrites bool // see SetTearsWrites
+	keepsPower  bool // The process ends without a power loss.
+	hasExited   bool // The process has ended by itself. For the Init command: with status 0.
 }
 
 // A Loss describes the unsynced changes that a power loss has destroyed.
 type Loss struct {
-	At time.Duration
+	At     time.Duration
+	IsTorn bool // see [Server.SetTearsWrites]
 	machine.Losses
 }
 
@@ -139,6 +141,13 @@ func (s *Server) SetCrashPoint(k int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writesUntilCrash = k
+}
+
+// SetTearsWrites says whether a power loss of the current process tears its last writes, instead of losing random ones.
+func (s *Server) SetTearsWrites(tears bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.status.tearsWrites = tears
 }
 
 // countWrite counts an imminent change to the file system, and reports whether it is the crash point.

@@ -57,6 +57,7 @@ func (s *Server) recordStart(command machine.Command, now time.Duration) {
 	s.status.Args = command.Args[1:]
 	s.status.StartedAt = now
 	s.status.gotSIGTERM = false
+	s.status.tearsWrites = false
 	s.status.keepsPower = false
 	s.status.hasExited = false
 	s.writesUntilCrash = 0

@@ -31,8 +31,12 @@ func (c *Cluster) endProcess(s *Server) {
 
 // losePower ends a process, and destroys some of the changes that it has not synced.
 func (c *Cluster) losePower(s *Server) {
-	loss := Loss{At: c.sim.Now()}
-	lost := s.Machine.LosePower()
+	loss := Loss{At: c.sim.Now(), IsTorn: s.Status().tearsWrites}
+	lose := s.Machine.LosePower
+	if loss.IsTorn {
+		lose = s.Machine.TearWrites
+	}
+	lost := lose()
 	if len(lost) > 0 {
 		loss.Losses = machine.DescribeLosses(lost)
 		c.sim.Note("server %d loses %s", s.ID, loss.Lines[0])

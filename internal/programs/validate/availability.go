@@ -58,6 +58,9 @@ func (v *Validator) Probe(guarantees []sim.Guarantee) {
 		if slices.Contains(guarantees, scenario.Durability) {
 			v.checkDurability(client)
 		}
+		if slices.Contains(guarantees, scenario.TornWrites) {
+			v.checkTornWrites(client)
+		}
 		if slices.Contains(guarantees, scenario.Reconnects) {
 			v.checkReconnects(client)
 		}
@@ -87,11 +90,13 @@ func (v *Validator) AwaitMembershipChanges() {
 	}
 }
 
-// awaitRecovery restarts the servers that are down, and waits until they are back and the program accepts writes.
-func (v *Validator) awaitRecovery(client *workload.Client) {
+// awaitRecovery restarts the servers that are down, and waits until they are back and the program accepts writes. It
+// returns the server that has accepted them.
+func (v *Validator) awaitRecovery(client *workload.Client) (writable int) {
 	v.sim.RestartAll()
 	v.workload.RecordHealing()
-	if _, unmet := v.awaitWrites(client, v.cluster.IntactIDs()); unmet != "" {
+	accepted, unmet := v.awaitWrites(client, v.cluster.IntactIDs())
+	if unmet != "" {
 		v.failLiveness("no server %s within %v after the faults stopped", unmet, v.timeout())
 	}
 
@@ -108,6 +113,7 @@ func (v *Validator) awaitRecovery(client *workload.Client) {
 				i, client.DescribeRead(workload.ProbeKey), v.timeout())
 		}
 	}
+	return accepted.Server
 }
 
 // checkMinorities checks [scenario.Minorities]: it disconnects random maximal minorities until each member has been in

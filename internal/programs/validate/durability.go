@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
@@ -13,10 +14,7 @@ import (
 // the verdict to the linearizability check.
 func (v *Validator) checkDurability(client *workload.Client) {
 	v.sim.ExpectGuarantee(scenario.Durability)
-	if v.cluster.Program.DynamicQuorum { // Its quorums need not be majorities.
-		return
-	}
-	if !client.Has(checker.Get) || !client.Has(checker.Put) {
+	if !v.canKillAfterWrite(client) {
 		return
 	}
 	v.workload.PauseClients()
@@ -27,14 +25,69 @@ func (v *Validator) checkDurability(client *workload.Client) {
 	const minRounds = 3
 	kinds := kindsOfWrites(client)
 	for round := range max(minRounds, len(kinds)) {
-		v.killAfterWrite(client, kinds[round%len(kinds)])
+		_, checked := v.killAfterWrite(client, kinds[round%len(kinds)])
+		if checked {
+			v.sim.CountGuarantee(scenario.Durability)
+		}
 		v.awaitRecovery(client)
 	}
 }
 
+// checkTornWrites checks [scenario.TornWrites]. It tears a write on every server, because one with an intact log would
+// restore what the others have lost.
+func (v *Validator) checkTornWrites(client *workload.Client) {
+	v.sim.ExpectGuarantee(scenario.TornWrites)
+	if !v.canKillAfterWrite(client) {
+		return
+	}
+	v.workload.PauseClients()
+	defer v.workload.ResumeClients()
+
+	anyTorn := false
+	for _, server := range v.cluster.MemberIDs() {
+		torn := v.tearWrite(client, server)
+		anyTorn = anyTorn || torn
+	}
+	v.awaitRecovery(client)
+	if !anyTorn {
+		return
+	}
+
+	read, checked := v.killAfterWrite(client, checker.Put)
+	if checked && read.Value == "" { // Servers that have lost their logs can flood each other, which is slow to run.
+		v.sim.Fail(rules.Linearizability, "an acknowledged write was missing after the servers had restarted")
+	}
+	if checked {
+		v.sim.CountGuarantee(scenario.TornWrites)
+	}
+	v.awaitRecovery(client)
+}
+
+// tearWrite writes a key, and makes a server lose power in its next fsync. It reports whether that has torn a write.
+func (v *Validator) tearWrite(client *workload.Client, server int) (torn bool) {
+	writable := v.awaitRecovery(client)
+	s := v.cluster.Servers[server]
+	lossesBefore := len(s.Status().Losses)
+	restore := client.UseMaxValueSize() // A large record keeps its header, while a small one usually becomes zeros.
+	defer restore()
+
+	s.SetTearsWrites(true)
+	v.sim.CrashBeforeSave(server, 1)
+	client.PutFreshKey(writable)
+	v.sim.Until(v.cluster.Election/5, s.Instance().IsDown) // Give up soon, because it may not store this key.
+	v.sim.RemoveCrashPoint(server)
+	s.SetTearsWrites(false)
+	return len(s.Status().Losses) > lossesBefore
+}
+
+// canKillAfterWrite reports whether the client can read and write, and the program's quorums are majorities.
+func (v *Validator) canKillAfterWrite(client *workload.Client) bool {
+	return !v.cluster.Program.DynamicQuorum && client.Has(checker.Get) && client.Has(checker.Put)
+}
+
 // killAfterWrite writes at one majority, kills it right after the acknowledgement, and reads at another. The two share
 // as few servers as possible, so that a server that has stored the write cannot cover for one that has not.
-func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) {
+func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) (read checker.Output, ok bool) {
 	members := slices.Clone(v.cluster.MemberIDs())
 	v.sim.Rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	minoritySize := v.cluster.FaultTolerance()
@@ -46,7 +99,7 @@ func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) {
 	}
 	key, ok := v.changeNewKey(client, kind, writers)
 	if !ok {
-		return
+		return read, false
 	}
 	for _, server := range writers {
 		v.faults.Kill(server)
@@ -60,14 +113,12 @@ func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) {
 
 	// A program may wait for all its peers when it starts, so no answer is required. The final reads include the key.
 	targets := rotation{servers: readers}
-	client.Retry(v.cluster.RecoveryTime(), func() bool {
+	answered := client.Retry(v.cluster.RecoveryTime(), func() bool {
 		targets.advance()
-		_, answered := client.GetFrom(targets.current(), key)
-		if answered {
-			v.sim.CountGuarantee(scenario.Durability)
-		}
-		return answered
+		read, ok = client.GetFrom(targets.current(), key)
+		return ok
 	})
+	return read, answered
 }
 
 // changeNewKey creates a key at one of the given servers, and then changes it with a write of the given kind. It

@@ -24,7 +24,7 @@ func (v *Validator) ExplainFailure(r *rules.Result) (bug, cause, context rules.E
 	if len(lostRenames(r, v.scopeOf(r), v.losses())) > 0 {
 		cause.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
 	}
-	context.Context = append(v.suggestWriteBeforeRead(r), v.quoteLogs(r)...)
+	context.Context = slices.Concat(v.suggestWriteBeforeRead(r), v.describeTornWrites(r), v.quoteLogs(r))
 	return bug, cause, context
 }
 
@@ -156,6 +156,26 @@ func (v *Validator) describeLosses(r *rules.Result) []string {
 	return append(lostContents, others...)
 }
 
+// describeTornWrites names the servers that had a torn write before the write that a client has missed.
+func (v *Validator) describeTornWrites(r *rules.Result) []string {
+	if !isHistoryFailure(r) {
+		return nil
+	}
+
+	writtenAt := v.scopeOf(r).from
+	var torn []int
+	for server, losses := range v.losses() {
+		if slices.ContainsFunc(losses, func(l servers.Loss) bool { return l.IsTorn && l.At < writtenAt }) {
+			torn = append(torn, server)
+		}
+	}
+	if torn == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("before this write, power losses had left a torn write on servers %v. "+
+		"Unless recovery removes an incomplete record, it can hide the records that are appended later", torn)}
+}
+
 // lossesToQuote chooses among the power losses of a server between a time and a failure. A server that does not start
 // can have been damaged by each of them. After a wrong answer, the first one follows the write that is missing.
 func lossesToQuote(losses []servers.Loss, failed rules.Property, from time.Duration) []servers.Loss {
@@ -169,6 +189,11 @@ func lossesToQuote(losses []servers.Loss, failed rules.Property, from time.Durat
 }
 
 func describeLoss(s *servers.Server, loss servers.Loss, within scope) string {
+	if loss.IsTorn {
+		return fmt.Sprintf("server %d lost power during an fsync at %.6fs, which left a torn write. It discarded\n  %s",
+			s.ID, loss.At.Seconds(), strings.Join(loss.Lines, "\n  "))
+	}
+
 	text := fmt.Sprintf("server %d lost power at %.6fs, which discarded\n  %s",
 		s.ID, loss.At.Seconds(), strings.Join(loss.Lines, "\n  "))
 
