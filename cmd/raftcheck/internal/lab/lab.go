@@ -178,6 +178,10 @@ func (o *options) explainPart(err error) error {
 
 // adaptTo leaves out the scenarios for parts of the lab that a checkout does not have. It returns notes about that.
 func (o *options) adaptTo(c *checkout) (notes []string, err error) {
+	if o.part != "" {
+		notes = []string{fmt.Sprintf("part %s does not require saving state, which is what %s checks",
+			o.part, rules.PersistBeforeReply)}
+	}
 	part, reason := c.lastPart()
 	if part != "" && o.part == "" {
 		note := fmt.Sprintf("%s, so the Raft is tested as with -part %s", reason, part)

@@ -238,13 +238,14 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 // skipped returns why a task does not run, or nil if it does.
 func (e *execution) skipped(t task) *results.Skipped {
 	skipped := t.driver.Skipped(t.Task)
-	if skipped != nil || e.target.Excludes == nil {
+	if e.target.Excludes == nil {
 		return skipped
 	}
 
+	// An exclusion comes first, because the user need not add what an excluded scenario is missing.
 	reason, isExcluded := e.target.Excludes(t.Suite, t.Scenario.Name)
 	if !isExcluded {
-		return nil
+		return skipped
 	}
 	return &results.Skipped{Suite: t.Suite, Scenario: t.Scenario.Name, Reason: t.ID + " is left out because " + reason}
 }
