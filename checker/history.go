@@ -39,6 +39,8 @@ type Operation struct {
 	Index int
 	// Changes are what a [Watch] has delivered, in order.
 	Changes []Change
+	// OnServer means that Replica is a whole server. It only affects descriptions.
+	OnServer bool
 
 	source source
 }
@@ -68,6 +70,14 @@ func (s source) describe(at time.Duration, line int) string {
 
 const theStart = "the start"
 
+// Node returns the name of [Operation.Replica], such as "replica 0" or "server 0".
+func (op Operation) Node() string {
+	if op.OnServer {
+		return fmt.Sprint("server ", op.Replica)
+	}
+	return fmt.Sprint("replica ", op.Replica)
+}
+
 // String describes the operation in one line.
 func (op Operation) String() string {
 	if op.source.initial {
@@ -76,7 +86,7 @@ func (op Operation) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s by client %d", op.Input, op.Client)
 	if op.Replica >= 0 {
-		fmt.Fprintf(&b, " on replica %d", op.Replica)
+		fmt.Fprintf(&b, " on %s", op.Node())
 	}
 	switch op.Outcome {
 	case Done:

@@ -21,7 +21,7 @@ func InTrace(wrong *checker.Contradiction, h checker.History, events []trace.Eve
 	var p Path
 	for _, op := range c.operations() {
 		if op.Replica >= 0 {
-			p.add(op.Call, op.Replica, "client %d sends #%d to replica %d", op.Client, op.ID, op.Replica)
+			p.add(op.Call, op.Replica, "client %d sends #%d to %s", op.Client, op.ID, op.Node())
 		}
 		for _, e := range events {
 			switch {
@@ -77,7 +77,7 @@ func (p *Path) addRestarts(c conflict, events []trace.Event) {
 	for _, op := range operations {
 		for _, e := range slices.Backward(events) {
 			if e.Kind == trace.Booted && e.From == op.Replica && e.At > operations[0].Call {
-				p.add(e.At, e.From, "replica %d restarts", e.From)
+				p.add(e.At, e.From, "%s restarts", op.Node())
 				break
 			}
 		}

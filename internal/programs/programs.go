@@ -53,7 +53,7 @@ func connect(config sim.Config, cluster servers.Config) *Programs {
 		Observe: func(e trace.Event) { p.Cluster.ObserveTraffic(e) },
 
 		FindLeaders: func() { p.Workload.StartLeaderPolling() },
-		History:     func() checker.History { return p.Workload.Pool.Recorder.History() },
+		History:     p.history,
 
 		Pause: func(server int, d time.Duration) { p.Injector.PauseProcess(server, d) },
 
@@ -109,6 +109,15 @@ func (p *Programs) begin() {
 		p.Sim.Sleep(servers.PromotionElections * p.Cluster.Election)
 	}
 	p.Validator.FindSilentServers(client)
+}
+
+// history returns a copy of the client history.
+func (p *Programs) history() checker.History {
+	history := p.Workload.Pool.Recorder.History()
+	for i := range history {
+		history[i].OnServer = true
+	}
+	return history
 }
 
 // monitor records the terms and leaders in decoded messages. Without a decoder, only requests show a server's state.

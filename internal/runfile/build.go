@@ -14,6 +14,7 @@ func Of(r *rules.Result) *File {
 	f := &File{
 		Schema: Schema, Groups: r.Groups, Events: []Event{}, Operations: []Operation{},
 		Failure: failureOf(r.Failure), Moment: momentOf(r), Messages: messagesOf(r.Rules),
+		IsProgram: r.Program != nil,
 	}
 	for _, op := range r.History {
 		f.Operations = append(f.Operations, operationOf(op))

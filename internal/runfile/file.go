@@ -35,6 +35,8 @@ type File struct {
 	Replay         string         `json:"replay"`           // a command
 	Failure        *Failure       `json:"failure,omitempty"`
 	Moment         *Moment        `json:"moment,omitempty"`
+	// IsProgram means that the replicas are whole servers.
+	IsProgram bool `json:"is_program,omitempty"`
 	// ReplayDir is the directory that Replay named when it was written, or "" if it names none.
 	ReplayDir string `json:"replay_dir,omitempty"`
 	// Messages is nil if no message was sent.

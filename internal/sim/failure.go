@@ -171,7 +171,11 @@ func (s *Sim) reportRPC(node int, err error) {
 // pause is a bug, and graded code must not escape the other checks by a flood. Otherwise the waste fails only an
 // implementation that claims to be efficient. For any other, it is a limit of the simulator.
 func (s *Sim) reportFlood(node int, flood *labrpc.FloodError) {
-	f := s.Failure(rules.ContractStuck, fmt.Sprintf("replica %d %v", node, flood))
+	noun := "replica"
+	if s.system.IsSupervised {
+		noun = "server"
+	}
+	f := s.Failure(rules.ContractStuck, fmt.Sprintf("%s %d %v", noun, node, flood))
 	switch {
 	case flood.Within == 0 || len(s.remotes.list()) > 0:
 		// A busy loop or graded code: the failure stands.

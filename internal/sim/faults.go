@@ -260,6 +260,9 @@ func (s *Sim) setCrashPoint(method string, node, k int, before bool) {
 	}
 
 	text := fmt.Sprintf("replica %d will crash just %s its %s", node, when, Upcoming(k, "save"))
+	if s.system.IsSupervised {
+		text = fmt.Sprintf("server %d will lose power just %s its %s", node, when, Upcoming(k, "fsync"))
+	}
 	s.injectNow(fault{kind: rules.CrashPointFault, nodes: []int{node}, text: text}, func() {
 		s.nodes[node].storage.setCrashPoint(k, before, func() {
 			crashed := in.Crash()

@@ -93,6 +93,11 @@ func (e Execution) mainEvents() []string {
 		at   time.Duration
 		text string
 	}
+	noun := "replica"
+	if e.Result.Program != nil {
+		noun = "server"
+	}
+
 	var all []line
 	for _, f := range e.Result.Faults() {
 		all = append(all, line{f.At, f.Text})
@@ -100,9 +105,9 @@ func (e Execution) mainEvents() []string {
 	for _, event := range e.Result.Trace.Events() {
 		switch {
 		case event.Kind == trace.Stalled && !e.Run.Failure.Needs.IsNeedless(event):
-			all = append(all, line{event.At, fmt.Sprintf("replica %d %s", event.From, event.Text)})
+			all = append(all, line{event.At, fmt.Sprintf("%s %d %s", noun, event.From, event.Text)})
 		case event.Kind == trace.Shown && event.Leader:
-			all = append(all, line{event.At, fmt.Sprintf("replica %d leads term %d", event.From, event.Term)})
+			all = append(all, line{event.At, fmt.Sprintf("%s %d leads term %d", noun, event.From, event.Term)})
 		}
 	}
 	for _, op := range e.relevantOperations() {

@@ -199,7 +199,7 @@ func shownEvents(f *runfile.File, marks map[int]rune, hidden map[int]bool) map[i
 func header(f *runfile.File, width int) string {
 	line := strings.Repeat(" ", firstColumn-2) + "s "
 	for i := range f.Replicas {
-		name := "replica " + f.ReplicaName(i)
+		name := nodeNoun(f) + " " + f.ReplicaName(i)
 		if len(name) >= width {
 			name = f.ReplicaName(i)
 		}

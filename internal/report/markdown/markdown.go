@@ -44,7 +44,11 @@ func Report(f *runfile.File, more ...Section) string {
 	if slices.ContainsFunc(f.Events, func(e runfile.Event) bool { return e.Kind == trace.Called }) {
 		fmt.Fprintf(&b, "## Last store calls and syscalls\n\n%s", block(lastCalls(f)))
 	} else {
-		fmt.Fprintf(&b, "## Replicas\n\n%s\n## Messages before and after\n\n%s", replicaTable(f), block(columns(f)))
+		heading := "Replicas"
+		if f.IsProgram {
+			heading = "Servers"
+		}
+		fmt.Fprintf(&b, "## %s\n\n%s\n## Messages before and after\n\n%s", heading, replicaTable(f), block(columns(f)))
 	}
 
 	if faults := lastFaults(f); len(faults) > 0 {
@@ -119,18 +123,26 @@ func block(text string) string {
 	return fmt.Sprintf("%s\n%s\n%s\n\n", fence, text, fence)
 }
 
+// nodeNoun returns the report's word for a node.
+func nodeNoun(f *runfile.File) string {
+	if f.IsProgram {
+		return "server"
+	}
+	return "replica"
+}
+
 // replicaTable renders the state of the replicas at the time to look at first, or at the end of the scenario.
 func replicaTable(f *runfile.File) string {
 	if len(f.Events) == 0 {
-		return fmt.Sprintf("%d replicas; the trace is empty.\n", f.Replicas)
+		return fmt.Sprintf("%d %ss; the trace is empty.\n", f.Replicas, nodeNoun(f))
 	}
 	at, known := f.Focus()
 	if !known {
 		at = f.Numbers.Virtual
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d replicas, at %.6fs:\n\n", f.Replicas, at.Seconds())
-	fmt.Fprintf(&b, "| replica | state | term | applied up to | cannot reach |\n|--:|---|--:|--:|---|\n")
+	fmt.Fprintf(&b, "%d %ss, at %.6fs:\n\n", f.Replicas, nodeNoun(f), at.Seconds())
+	fmt.Fprintf(&b, "| %s | state | term | applied up to | cannot reach |\n|--:|---|--:|--:|---|\n", nodeNoun(f))
 	for i, r := range f.Status {
 		state := "not leader"
 		if !r.Up {

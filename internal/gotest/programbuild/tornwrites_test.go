@@ -1,0 +1,112 @@
+package programbuild
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
+)
+
+// connectToKVD returns a client of the tutorial's server.
+func connectToKVD(_ context.Context, n programiface.Node) (programiface.Connection, error) {
+	return programiface.Connection{
+		Get: func(ctx context.Context, key string) (string, error) {
+			value, err := send(ctx, http.MethodGet, n.Host+":8000/"+key, "")
+			if err != nil && strings.HasPrefix(err.Error(), "404") {
+				return "", nil
+			}
+			return value, err
+		},
+		Put: func(ctx context.Context, key, value string) error {
+			_, err := send(ctx, http.MethodPut, n.Host+":8000/"+key+"/"+value, "")
+			return err
+		},
+	}, nil
+}
+
+// buildKVD compiles the tutorial's server without its deliberate bug. The variable KEEP or EXIT in its environment
+// makes it mishandle a torn record.
+func buildKVD(t *testing.T) (path string) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
+	wal := filepath.Join(dir, "wal.h")
+	data, err := os.ReadFile(wal)
+	require.NoError(t, err)
+
+	source := string(data)
+	for old, edited := range map[string]string{
+		"write_buffer();\n        if (!buffer.empty())": "if (buffer.empty()) return; write_buffer();",
+		"check(ftruncate": `if (getenv("KEEP")) break; if (getenv("EXIT")) errx(1, "torn record"); check(ftruncate`,
+	} {
+		require.Contains(t, source, old)
+		source = strings.Replace(source, old, edited, 1)
+	}
+	require.NoError(t, os.WriteFile(wal, []byte(source), 0o666))
+
+	path = filepath.Join(dir, "kvd")
+	output, err := exec.Command("g++", "-std=c++17", "-o", path, filepath.Join(dir, "main.cc")).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return path
+}
+
+func TestTornRecords(t *testing.T) {
+	testenv.Long(t, "compiles a server in C++, and runs it under the supervisor")
+	testenv.NeedCommands(t, "g++")
+	correct := prepare(t, programiface.Program{
+		Name: "kvd", Command: "/bin/true", Connect: connectToKVD, Sizes: []int{3}, MaxValueSize: 1000,
+		Args: func(n programiface.Node) []string { return append([]string{fmt.Sprint(n.Number)}, n.Hosts...) },
+	})
+	correct.Command = buildKVD(t) // The client process repeats the test up to prepare, and cannot run a compiler.
+	correct.Binaries.Main = correct.Command
+	withBug := func(name string) programs.Setup {
+		p := correct
+		p.Env = func(programiface.Node) []string { return []string{name + "=1"} }
+		return p
+	}
+
+	t.Run("the server removes them", func(t *testing.T) {
+		r := runScenario(t, correct, "PowerLosses", 1)
+		require.Nil(t, r.Failure)
+		require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
+	})
+	t.Run("the server appends after them", func(t *testing.T) {
+		for seed := uint64(1); seed <= 5; seed++ {
+			r := runScenario(t, withBug("KEEP"), "PowerLosses", seed)
+			requireFailure(t, r, rules.Linearizability, "^stale read.*on server .*torn write")
+			require.NotRegexp(t, `replica \d`, r.Failure.String())
+		}
+	})
+	t.Run("the server does not start after a full disk", func(t *testing.T) {
+		r := storeRun{servers: 3, steps: func(c *programs.Programs) {
+			c.StartBusyClients(6)
+			c.FillDisk(2)
+			c.Sleep(time.Minute)
+		}}.on(t, withBug("EXIT"))
+		requireFailure(t, r, rules.Recovery, "server 2 does not start after a disk error.*torn record")
+	})
+	t.Run("an exit is not explained by another server's disk", func(t *testing.T) {
+		r := storeRun{servers: 3, steps: func(c *programs.Programs) {
+			c.StartBusyClients(6)
+			c.Servers[0].SetTearsWrites(true)
+			c.CrashBeforeSave(0, 1)
+			c.Until(time.Minute, func() bool { return len(c.Servers[0].Status().Losses) > 0 })
+			c.Servers[2].Machine.Terminate() // The cluster does not expect this exit.
+			c.Sleep(time.Second)
+		}}.on(t, correct)
+		requireFailure(t, r, rules.ServerError, "server 2 exited")
+		require.Empty(t, r.Failure.Causes)
+	})
+}
