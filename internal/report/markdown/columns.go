@@ -33,7 +33,7 @@ const (
 )
 
 const legend = `→n: sent to replica n; ←n: received from replica n; cut, lost, held, down: not delivered.
-waited: raftcheck delayed a goroutine at this line, as a busy machine might.
+waited: raftcheck injected a delay at this line, as a busy machine might.
 │: the replica is running; "…": printed by the replica or sent to a client.
 T4: term 4; 7/2: entry 7 of term 2; +3: three entries; c9: commit index 9.
 ▶: the first invalid message; ◆: messages that contradict it.
