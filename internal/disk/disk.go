@@ -320,15 +320,10 @@ func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
 }
 
 // TearWrites is the outcome of [Disk.PowerLoss] in which everything survives, except for the last sector of each file's
-// last unsynced write. A log then ends with an incomplete record, which a random power loss rarely achieves.
+// last unsynced change. A log then ends with an incomplete record, which a random power loss rarely achieves.
 func (d *Disk) TearWrites() (losses []Loss) {
 	for _, f := range d.All() {
-		for i, w := range slices.Backward(f.writes) {
-			if w.data != nil {
-				f.writes[i].torn = !w.tail
-				break
-			}
-		}
+		f.tearLastChange()
 	}
 	return d.PowerLoss(nil)
 }

@@ -174,3 +174,34 @@ func TestTearWritesIsAnOutcomeOfAPowerLoss(t *testing.T) {
 		require.Contains(t, possible, want)
 	}
 }
+
+func TestTearWritesSkipsPadding(t *testing.T) {
+	zeros := strings.Repeat("\x00", sectorSize)
+	for name, c := range map[string]struct {
+		unsynced []string
+		isTorn   bool
+	}{
+		"in the record's write": {[]string{"new" + zeros}, true},
+		"in a write of its own": {[]string{"new", zeros}, true},
+		"without a record":      {[]string{zeros}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			change := func(d *Disk) {
+				f := create(t, d, "a")
+				f.Write(0, []byte("old"), nil)
+				f.Sync()
+				for _, data := range c.unsynced {
+					f.Write(f.Size(), []byte(data), nil)
+				}
+			}
+			d := New()
+			change(d)
+			losses := d.TearWrites()
+			require.Equal(t, c.isTorn, len(losses) > 0)
+			require.Equal(t, "a=old", strings.TrimRight(describe(d), "."))
+
+			possible, _ := outcomes(change)
+			require.Contains(t, possible, describe(d))
+		})
+	}
+}

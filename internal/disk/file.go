@@ -60,6 +60,15 @@ func (c content) isZero(at int64, n int) bool {
 	return page == nil || bytes.Count(page[at%PageSize:][:n], []byte{0}) == n
 }
 
+// has reports whether the content already has some data, which is within one page.
+func (c content) has(at int64, data []byte) bool {
+	page := c[at/PageSize]
+	if page == nil {
+		return bytes.Count(data, []byte{0}) == len(data)
+	}
+	return bytes.HasPrefix(page[at%PageSize:], data)
+}
+
 // cut clears the content after an offset.
 func (c content) cut(at int64) {
 	for page, data := range c {
@@ -256,6 +265,25 @@ func (f *File) apply(w write) {
 	}
 
 	f.durableLength = w.at
+}
+
+// tearLastChange marks the last write that differs from the durable content as torn, unless it is part of a truncation.
+// A log that writes whole blocks ends with padding, whose loss would leave all records intact.
+func (f *File) tearLastChange() {
+	last := len(f.writes) - 1
+	for last >= 0 && !f.writes[last].tail && f.durable.has(f.writes[last].at, f.writes[last].data) {
+		last--
+	}
+	if last < 0 || f.writes[last].tail {
+		return
+	}
+
+	// The later writes to that sector are lost too, because a sector keeps a prefix of its writes.
+	sector := f.writes[last].at / sectorSize
+	for i := last; i < len(f.writes); i++ {
+		w := &f.writes[i]
+		w.torn = w.data != nil && w.at/sectorSize == sector
+	}
 }
 
 // losePower applies the unsynced writes that outlast a power loss, given that the journal survived up to position, and
