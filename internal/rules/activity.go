@@ -61,6 +61,9 @@ type rejectionStreak struct {
 	requests  int // the number of rejected AppendEntries requests
 	laterTerm int // the term of the last rejection if it was higher than the request's, or 0
 
+	// isUnpaired is set if the last rejection was a one-way message, so that the request it answers is unknown.
+	isUnpaired bool
+
 	// These fields describe the last rejected request. A heartbeat never replaces a request with entries here.
 	prev       Entry // PrevLogIndex and PrevLogTerm
 	last       int   // the index at which the request ends
@@ -210,6 +213,7 @@ func (m *model) countReply(s sentMessage) {
 		if r.prev != request.Prev {
 			r.repeats = 0
 		}
+		r.isUnpaired = s.request == nil
 		r.prev = request.Prev
 		r.last = last
 		r.term = request.Term

@@ -286,3 +286,13 @@ func TestShorteningByADelayedHandler(t *testing.T) {
 	require.Contains(t, explain(9, 2), "from length 9 to 2")
 	require.Empty(t, explain(9, 2, 9), "the handler has rebuilt the log")
 }
+
+func TestOneWayRejectionsNameNoRequest(t *testing.T) {
+	s := elected()
+	for range manyRejected {
+		s.send(2, 0, raftiface.Message{Kind: raftiface.MessageAppendEntriesReply, Term: 1})
+	}
+	facts := s.obstacles()
+	require.Contains(t, facts, "has rejected entries 20 times in a row")
+	require.NotContains(t, facts, "follows")
+}

@@ -249,6 +249,14 @@ func (o *obstacles) addRejections(leader, follower int, r rejectionStreak) {
 			r.snapshots, r.snapshotIndex)
 	}
 
+	if r.isUnpaired {
+		o.facts = append(o.facts, fact)
+		if r.reply != "" {
+			o.add("the last reply was %s", r.reply)
+		}
+		return
+	}
+
 	request := "the last request follows " + describeEntry(r.prev)
 	if r.repeats >= manyRejected {
 		request = fmt.Sprintf("the leader has sent the request that follows %s %d times",
