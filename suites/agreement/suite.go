@@ -106,7 +106,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "ReplacedTail",
 			Claim: "After a follower's conflicting entries are overwritten, " +
-				"it compares candidates with its new log.",
+				"it uses its new log to decide whether a candidate is up-to-date.",
 			Paper:    "§5.3, §5.4.1",
 			Replicas: 5,
 			Volatile: true,

@@ -194,8 +194,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "BothMajorities",
-			Claim: "A joint configuration commits commands, and ends, " +
-				"only with majorities of both the old and the new voters.",
+			Claim: "Committing a command in a joint configuration, or leaving that configuration, " +
+				"needs majorities of both the old and the new voters.",
 			Paper:    "§6",
 			Replicas: 5, Members: 3,
 			Needs: joint,
@@ -281,7 +281,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "PromotedWhileAway",
-			Claim:    "A learner that became a voter votes, even if it has not received this change yet.",
+			Claim:    "A promoted learner grants votes even before it hears of its promotion.",
 			Paper:    "thesis §4.2.1, §4.2.2",
 			Replicas: 4, Members: 3,
 			Needs: learning,

@@ -38,8 +38,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LateAnswers",
-			Claim: "A deposed leader does not return stale values because of replies that its followers sent before " +
-				"they voted for its successor.",
+			Claim: "Replies that were sent before a new election do not trick a deposed leader into serving " +
+				"stale reads.",
 			Paper:    "§8, thesis §6.4",
 			Replicas: 3,
 			Needs:    raftiface.Features{LeaderTransfer: true},
