@@ -44,8 +44,8 @@ func generators(p programiface.Program) []randomScenario {
 		raftAmbush    = "The cluster tolerates faults between protocol steps, and recovers fully afterwards."
 		serviceAmbush = "The service stays linearizable when faults occur between protocol steps, " +
 			"and answers its clients afterwards."
-		combinations = "A replica recovers from each fault at each protocol step, whatever the shape of its log, " +
-			"and can then vote and lead."
+		combinations = "A replica with missing or conflicting entries is hit by a fault while it votes or " +
+			"catches up. It recovers, and can then vote and lead."
 		absence = "A write takes effect once, even if its client is cut off for minutes and then retries it."
 	)
 	return append([]randomScenario{

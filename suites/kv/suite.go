@@ -53,7 +53,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "Speed",
-			Claim:    "Without faults, writes take no longer on average than the service declares.",
+			Claim:    "Without faults, the average write stays within the configured latency limit.",
 			Paper:    lab,
 			Replicas: 3,
 			Service:  func(c *services.Services) { c.CheckSpeed(50) },

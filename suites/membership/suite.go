@@ -124,8 +124,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "TwoLeaders",
-			Claim: "Two leaders of different terms each change one member before they have committed an entry in " +
-				"their term. No committed entry is lost.",
+			Claim: "Two leaders of different terms are each asked to add or remove a member " +
+				"before they have committed an entry in their term. No committed entry is lost.",
 			Paper:    "thesis §4.1 and its correction (raft-dev, July 2015)",
 			Replicas: 5, Members: 4,
 			Needs: single,

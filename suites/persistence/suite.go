@@ -63,7 +63,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "ReplacedFirst",
-			Claim:         "Entries that overwrote the whole log after a snapshot survive a crash.",
+			Claim:         "If all entries that follow a snapshot are overwritten, the new ones survive a crash.",
 			Paper:         "§5.3, §7, Figure 2",
 			Replicas:      5,
 			Needs:         raftiface.Features{Snapshots: true},
