@@ -31,7 +31,8 @@ type Dir struct {
 }
 
 // OpenDir creates a directory for results if needed, locks it, and removes the results of an earlier command. It
-// leaves all other files alone. If path is "", the directory is a new temporary one.
+// keeps that command's failures in [runfile.EarlierDir], and leaves all other files alone. If path is "", the directory
+// is a new temporary one.
 func OpenDir(path string) (*Dir, error) {
 	path, err := makeDir(path)
 	if err != nil {
@@ -85,9 +86,17 @@ func (d *Dir) clear() error {
 
 	isOurs := len(earlier.lines) > 0 && earlier.lines[0].Origin != nil
 	for _, line := range earlier.lines {
-		if run := cmp.Or(line.Run, line.Found); isOurs && run != nil && run.Report != "" {
-			runfile.Remove(filepath.Dir(run.Report))
+		run := cmp.Or(line.Run, line.Found)
+		if !isOurs || run == nil || run.Report == "" {
+			continue
 		}
+		dir := filepath.Dir(run.Report)
+		if run.Failed() { // The user may still need it to confirm a fix.
+			if err := runfile.SetAside(dir); err != nil {
+				return err
+			}
+		}
+		runfile.Remove(dir)
 	}
 
 	for _, name := range []string{HTMLName, TableName, ProfileName, FileName} {

@@ -74,3 +74,28 @@ func TestDirIsLocked(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, second.Close())
 }
+
+func TestOpenDirKeepsEarlierFailures(t *testing.T) {
+	dir := t.TempDir()
+	failure := filepath.Join(dir, "A")
+	line := run("A", 1, rules.OneVote)
+	line.Run.Report = filepath.Join(failure, runfile.ReportName)
+	require.NoError(t, Append(dir, Line{Found: line.Run}, line))
+	names := []string{runfile.ReplayName, filepath.Join(runfile.ShrunkDir, runfile.Name)}
+	for _, name := range names {
+		write(t, filepath.Join(failure, name), "{}")
+	}
+
+	for range 2 {
+		d, err := OpenDir(dir)
+		require.NoError(t, err)
+		require.NoError(t, d.Close())
+	}
+	require.NoDirExists(t, failure)
+	for _, name := range names {
+		require.FileExists(t, filepath.Join(runfile.EarlierDir(failure), name))
+	}
+	r, err := Read(dir)
+	require.NoError(t, err)
+	require.Empty(t, r.Runs)
+}

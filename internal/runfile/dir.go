@@ -73,6 +73,47 @@ func Remove(dir string) {
 	}
 }
 
+// EarlierDir returns where [SetAside] moves the failure in dir.
+func EarlierDir(dir string) string {
+	parent, name := filepath.Split(filepath.Clean(dir))
+	return filepath.Join(parent, "earlier-failures", name)
+}
+
+// SetAside moves the files of a saved failure to [EarlierDir], where they replace a failure of the same name. It does
+// nothing if dir has no saved failure.
+func SetAside(dir string) error {
+	if _, err := os.Lstat(filepath.Join(dir, ReplayName)); err != nil {
+		return nil
+	}
+
+	target := EarlierDir(dir)
+	for _, path := range []string{filepath.Dir(target), target, filepath.Join(target, ShrunkDir)} {
+		if info, err := os.Lstat(path); err == nil && !info.IsDir() { // A symbolic link could lead anywhere.
+			return fmt.Errorf("%s: want a directory for earlier failures, got a file of mode %v", path, info.Mode())
+		}
+	}
+
+	Remove(target)
+	return errors.Join(move(dir, target), move(filepath.Join(dir, ShrunkDir), filepath.Join(target, ShrunkDir)))
+}
+
+// move moves the files of a run to another directory, if there are any.
+func move(from, to string) error {
+	entries, _ := os.ReadDir(from) // Most runs have no shrunk run.
+	for _, entry := range entries {
+		if !isFileOfRun(entry.Name()) {
+			continue
+		}
+		if err := os.MkdirAll(to, 0o777); err != nil {
+			return err
+		}
+		if err := os.Rename(filepath.Join(from, entry.Name()), filepath.Join(to, entry.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // maxFile is the size in bytes of the largest file that ReadFile reads.
 const maxFile = 512 << 20
 

@@ -69,7 +69,7 @@ func Read(dir string) (*Failure, error) {
 	data, err := runfile.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("want the directory of one failure, but %s has no %s%s",
-			dir, runfile.ReplayName, suggestBelow(dir))
+			dir, runfile.ReplayName, cmp.Or(suggestEarlier(dir), suggestBelow(dir)))
 	}
 	if err != nil {
 		return nil, err
@@ -89,6 +89,15 @@ func Read(dir string) (*Failure, error) {
 		}
 	}
 	return f, nil
+}
+
+// suggestEarlier says where the failure in dir has moved, as the end of an error message. It returns "" if it has not.
+func suggestEarlier(dir string) string {
+	earlier := runfile.EarlierDir(dir)
+	if _, err := os.Stat(filepath.Join(earlier, runfile.ReplayName)); err != nil {
+		return ""
+	}
+	return "; a later command moved that failure to " + earlier
 }
 
 // suggestBelow names a failure in a directory of results, as the end of an error message. It returns "" without one.

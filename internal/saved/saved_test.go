@@ -108,3 +108,11 @@ func TestFixOfABugThatAlwaysShowed(t *testing.T) {
 	require.False(t, before.MayBeHiddenIn(Counts{Passed: 24, Unchecked: 16}))
 	require.True(t, before.MayBeHiddenIn(Counts{Passed: 20, Unchecked: 80}))
 }
+
+func TestReadSaysWhereAFailureHasMoved(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "A")
+	require.NoError(t, runfile.WriteDir(dir, map[string][]byte{runfile.ReplayName: nil}))
+	require.NoError(t, runfile.SetAside(dir))
+	_, err := Read(dir)
+	require.ErrorContains(t, err, "moved that failure to "+runfile.EarlierDir(dir))
+}
