@@ -16,6 +16,7 @@ func (s *task) observing(job worker.Job, got func(worker.Answer) error) func(wor
 	case job.LastVariation > 0:
 		current.Phase = results.Varying
 		current.Variation = job.Variation
+		current.PassesNeeded = s.passesNeeded
 		s.observe(current)
 	case job.IsReplay:
 		current.Phase = results.Repeating
@@ -28,6 +29,7 @@ func (s *task) observing(job worker.Job, got func(worker.Answer) error) func(wor
 			activity := current
 			activity.Seed = a.Activity.Seed
 			activity.Virtual = a.Activity.Virtual
+			activity.IsSecondRun = a.Activity.IsSecondRun
 			s.observe(activity)
 			return nil
 		case current.Variation < job.LastVariation:

@@ -65,6 +65,9 @@ func (s *task) inputs(r results.Run) map[string]string {
 		"the platform":                 runtime.GOOS + "/" + runtime.GOARCH,
 		"the implementation's version": cmp.Or(s.impl.Version, "not set"),
 	}
+	if r.Program != nil && r.Program.ServerPath != "" {
+		inputs["the servers' PATH"] = r.Program.ServerPath
+	}
 	for name, value := range r.Choices {
 		inputs["the option "+name] = value
 	}
@@ -196,6 +199,7 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 	audit := s.newAudit(f, o.Run)
 	defer func() { o.Doubts = audit.result() }()
 
+	s.passesNeeded = passes
 	var failed *run
 	began := time.Now()
 	for r, err := range s.variations(ctx, f.Seed, 1, last) {
@@ -217,6 +221,8 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 			break
 		}
 	}
+	s.passesNeeded = 0
+
 	if failed == nil {
 		return nil
 	}

@@ -31,6 +31,8 @@ type task struct {
 	began   time.Time
 	budget  time.Duration // the real time for all seeds, or 0 if their number is given
 	exits   atomic.Int64  // the number of seeds that ended their process
+
+	passesNeeded int // see [results.Activity.PassesNeeded]
 }
 
 func (d *Driver) newTask(t Task) *task {

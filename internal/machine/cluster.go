@@ -54,6 +54,7 @@ type Cluster struct {
 	decoding        *decoding
 	refusals        map[refusal]time.Duration // the virtual time at which each last happened
 	missedPowerLoss string                    // see [Cluster.MissedPowerLoss]
+	serverPath      string                    // see [Cluster.ServerPath]
 	isClosed        bool
 	endedCPUTime    time.Duration // of the processes that have ended
 

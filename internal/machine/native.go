@@ -44,9 +44,14 @@ func nativeEnv(own []string, path string) (env []string) {
 
 // startSupervisor runs this binary again, as the supervisor of a native program.
 func (m *Machine) startSupervisor(command Command, seed uint64, root string) (*osProcess, error) {
+	programEnv := nativeEnv(command.Env, searchPath(command, root))
+	if !m.isClient() {
+		m.cluster.serverPath = strings.Join(valuesOf("PATH", programEnv), ":")
+	}
+
 	home, _ := os.Getwd()
 	config, _ := json.Marshal(supervisor.Config{
-		Seed: seed, Path: command.Path, Args: command.Args, Env: nativeEnv(command.Env, searchPath(command, root)),
+		Seed: seed, Path: command.Path, Args: command.Args, Env: programEnv,
 		Disk: root, Home: home, Dir: cmp.Or(command.Dir, supervisor.Root), HasControl: command.HasControl,
 		DelaysSysmon: m.isClient() || delaysSysmon(m.cluster.config.Seed),
 		NoShortcuts:  m.cluster.config.noShortcuts,
@@ -59,6 +64,13 @@ func (m *Machine) startSupervisor(command Command, seed uint64, root string) (*o
 		err = fmt.Errorf("%w (%w)", errForbidden, err)
 	}
 	return p, err
+}
+
+// ServerPath returns the PATH of the native program that a server has started last, or "".
+func (c *Cluster) ServerPath() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.serverPath
 }
 
 // delaysSysmon reports whether the servers of a run get [supervisor.Config.DelaysSysmon]. That hides races between an

@@ -18,6 +18,7 @@ func (r runner) runTwice(t *testing.T) *rules.Result {
 		return result
 	}
 
+	r.config.Progress = r.config.SecondRunProgress
 	r.config.Watch = nil
 	r.config.ClientPrinted = nil
 	secondResult, second := r.run(t)

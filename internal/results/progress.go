@@ -44,6 +44,10 @@ type Activity struct {
 	Phase    Phase         `json:",omitempty"`
 	// Variation is the number of the run in the phase Varying.
 	Variation int `json:",omitempty"`
+	// PassesNeeded is how many variations must pass to confirm a fix, or 0 if no fix is being confirmed.
+	PassesNeeded int `json:",omitempty"`
+	// IsSecondRun means that the run has passed, and is being repeated to check that the program is deterministic.
+	IsSecondRun bool `json:",omitempty"`
 }
 
 // A Phase says why a seed runs.
@@ -68,7 +72,13 @@ func (a Activity) String() string {
 	case Varying:
 		text = fmt.Sprintf("variation %d of %s", a.Variation, text)
 	}
-	if a.Virtual > 0 || a.Phase == FirstRun {
+	if a.PassesNeeded > 0 {
+		text += fmt.Sprintf(" (%d must pass)", a.PassesNeeded)
+	}
+	if a.IsSecondRun {
+		text += ", rerun to check determinism,"
+	}
+	if a.Virtual > 0 || a.IsSecondRun || a.Phase == FirstRun {
 		text += fmt.Sprintf(" at %.1fs of virtual time", a.Virtual.Seconds())
 	}
 	return text
@@ -135,7 +145,7 @@ func (p *Progress) announce(run Run) {
 	}
 	switch {
 	case len(p.signatures) > 1:
-	case p.Total == 1: // No other scenario delays the summary, which would repeat the details.
+	case p.Total == 1 && len(p.found) == 0: // Nothing delays the summary, which would repeat the details.
 		writeField(&text, "report:", run.Report)
 		writeField(&text, "replay:", run.Replay)
 	default:

@@ -50,3 +50,17 @@ func TestFailureCountsWhileItIsAnalyzed(t *testing.T) {
 	p.Observe(Activity{Scenario: "s/A", Seed: 2})
 	require.Equal(t, "1 run, 1 failed; running s/A, seed 2 at 0.0s of virtual time", p.String())
 }
+
+func TestSingleScenarioShowsEvidenceBeforeTheAnalysis(t *testing.T) {
+	var news strings.Builder
+	p := &Progress{Announcements: &news, Total: 1}
+	p.Add(Line{Found: &Run{Failure: &rules.Failure{What: []string{"the evidence"}}}})
+	require.Contains(t, news.String(), "the evidence")
+}
+
+func TestActivityExplainsFurtherRuns(t *testing.T) {
+	confirming := Activity{Seed: 1, Phase: Varying, Variation: 3, PassesNeeded: 20}
+	require.Equal(t, "variation 3 of seed 1 (20 must pass)", confirming.String())
+	second := Activity{Seed: 1, IsSecondRun: true}
+	require.Equal(t, "seed 1, rerun to check determinism, at 0.0s of virtual time", second.String())
+}

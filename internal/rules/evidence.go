@@ -44,6 +44,8 @@ type ProgramEvidence struct {
 	// IsCommand means that the servers were not built for the simulation. Only a second run shows that they are
 	// deterministic.
 	IsCommand bool `json:"is_command,omitempty"`
+	// ServerPath is the PATH of such servers, which depends on the user's. A sum of runs has none.
+	ServerPath string `json:"server_path,omitempty"`
 	// ReproducedSyscalls counts the system calls of a command that were the same in a second run, and DivergedSeeds the
 	// runs that have differed from their second one.
 	ReproducedSyscalls int `json:"repeated,omitempty"`

@@ -65,6 +65,8 @@ type Config struct {
 	Watch func(trace.Event)
 	// Progress, if not nil, gets the virtual time about ten times per real second, outside of the bubble.
 	Progress func(now time.Duration)
+	// SecondRunProgress replaces Progress while a program runs again to check that it is deterministic.
+	SecondRunProgress func(now time.Duration)
 	// ClientPrinted, if not nil, gets each line that the client process of a program prints.
 	ClientPrinted func(at time.Duration, line string)
 	// Limits are the limits for real time and memory.

@@ -270,10 +270,13 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 	changes, _ := sim.ParseChanges(o.Change) // the options are valid
 	date, _ := time.Parse(time.DateOnly, cmp.Or(o.Date, defaultDate))
 
-	var progress func(time.Duration)
+	var progress, secondRunProgress func(time.Duration)
 	if w.Observe != nil && sc.Program != nil {
 		progress = func(now time.Duration) {
 			w.Observe(results.Activity{Scenario: w.name, Seed: seed, Virtual: now})
+		}
+		secondRunProgress = func(now time.Duration) {
+			w.Observe(results.Activity{Scenario: w.name, Seed: seed, Virtual: now, IsSecondRun: true})
 		}
 	}
 	return w.system.Play(w.t, sc, sim.Config{
@@ -285,6 +288,8 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 		Limits:        bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},
 		ClientPrinted: w.clientPrinted,
 		Debug:         debugger.Requested().For(w.name, seed),
+
+		SecondRunProgress: secondRunProgress,
 	})
 }
 

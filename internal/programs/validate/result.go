@@ -32,6 +32,7 @@ func (v *Validator) totalEvidence() rules.ProgramEvidence {
 	total.Joined = v.operator.Stats().Joined
 	total.Left = v.operator.Stats().Left
 	total.IsCommand = v.cluster.Program.RunsUnderSupervisor()
+	total.ServerPath = v.cluster.Machines.ServerPath()
 	return total
 }
 
