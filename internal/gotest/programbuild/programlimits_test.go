@@ -164,6 +164,7 @@ func TestServersThatNeverAnswerAreNamed(t *testing.T) {
 	require.Regexp(t, "WARNING: server 1 NEVER accepted a connection.*127.0.1.2:81.*connection refused", notes)
 	require.Regexp(t, "WARNING: server 2 NEVER accepted a connection.*127.0.1.3:81.*connection refused", notes)
 	require.NotContains(t, notes, "server 0")
+	require.Equal(t, 1, strings.Count(notes, "as expected if only the leader serves clients"))
 }
 
 func TestFaultsWithoutALeader(t *testing.T) {

@@ -22,4 +22,5 @@
 //	result.go        adds statistics, notes and files, and decides whether the target state was reached
 //	verdict.go       reclassifies failures that the simulation may have caused
 //	certificates.go  certificates that are not valid on the simulated date
+//	wrapped.go       clients that return whole replies instead of values
 package validate

@@ -30,8 +30,7 @@ func (v *Validator) ExplainFailure(r *rules.Result) (bug, cause, context rules.E
 
 // suggestWriteBeforeRead returns advice after a stale read that needed no fault, which is usually by design.
 func (v *Validator) suggestWriteBeforeRead(r *rules.Result) []string {
-	isStaleRead := isHistoryFailure(r) && r.Check.Contradiction.Anomaly == checker.StaleRead
-	if !isStaleRead || r.FaultsInEffect > 0 || v.cluster.Program.WriteBeforeRead {
+	if !mayBeStaleRead(r) || r.FaultsInEffect > 0 || v.cluster.Program.WriteBeforeRead {
 		return nil
 	}
 
@@ -41,6 +40,19 @@ func (v *Validator) suggestWriteBeforeRead(r *rules.Result) []string {
 	}
 	return []string{"no fault was injected, so the server probably reads from its local copy. Ask for a linearizable " +
 		"read if the program has one. Otherwise set " + field + ", so that the scenarios can still find lost writes"}
+}
+
+// mayBeStaleRead reports whether a read from an outdated copy can explain the failure of a result. That looks like a
+// lost write if a follower stays behind until the last read of the key.
+func mayBeStaleRead(r *rules.Result) bool {
+	if !isHistoryFailure(r) {
+		return false
+	}
+	anomaly := r.Check.Contradiction.Anomaly
+	if anomaly == checker.LostWrite {
+		return r.Failure.Property == rules.Linearizability && r.Replicas > 1
+	}
+	return anomaly == checker.StaleRead
 }
 
 // A scope says when and where to look for the cause of a failure.

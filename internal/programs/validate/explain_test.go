@@ -31,3 +31,12 @@ func TestScopeBeginsAtTheMissingWrite(t *testing.T) {
 		require.Equal(t, time.Second, from, witness)
 	}
 }
+
+func TestLostWriteMayBeStaleRead(t *testing.T) {
+	r := &rules.Result{Replicas: 3, Failure: &rules.Failure{Property: rules.Linearizability}}
+	r.Check.Contradiction = &checker.Contradiction{Anomaly: checker.LostWrite}
+	require.True(t, mayBeStaleRead(r))
+
+	r.Replicas = 1
+	require.False(t, mayBeStaleRead(r), "a single server has no follower")
+}

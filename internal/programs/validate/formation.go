@@ -205,21 +205,18 @@ func readFromEach(client *workload.Client, targets []int) (silent []int) {
 	return silent
 }
 
-// noteSilentServers notes that the final reads were incomplete, and which members have never answered an operation.
+// noteSilentServers notes that the final reads were incomplete, and warns of members that no client has reached. The
+// note names no servers, so that a summary has it once although each run may have another leader.
 func (v *Validator) noteSilentServers() {
-	v.notes = append(v.notes, "some servers did not answer reads before the faults, so the final reads skipped them")
+	v.notes = append(v.notes, "some servers did not answer reads, as expected if only the leader serves clients. "+
+		"The final reads skipped them")
 
 	for _, i := range v.cluster.MemberIDs() {
 		s := v.cluster.Servers[i]
-		if s.Status().AnsweredAt > 0 {
+		if s.Status().AnsweredAt > 0 || s.Machine.HasAcceptedClient() {
 			continue
 		}
-
-		note := fmt.Sprintf("server %d never answered an operation", i)
-		if !s.Machine.HasAcceptedClient() {
-			note = fmt.Sprintf("WARNING: server %d NEVER accepted a connection from a client, "+
-				"so it may not have joined the cluster", i)
-		}
-		v.notes = append(v.notes, note+". Its last error was: "+v.lastErrorOf(i))
+		v.notes = append(v.notes, fmt.Sprintf("WARNING: server %d NEVER accepted a connection from a client, "+
+			"so it may not have joined the cluster. Its last error was: %s", i, v.lastErrorOf(i)))
 	}
 }

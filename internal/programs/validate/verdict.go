@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,7 +16,8 @@ import (
 //
 // A pass becomes [rules.Unsimulated], which is neither a pass nor a bug, if a power loss could not be injected. A
 // failure becomes [rules.ContractProgram], a mistake in the test's description of the program, if a certificate is not
-// valid on the simulated date. It becomes Unsimulated if a limitation of the simulator can explain it.
+// valid on the simulated date, or if the client does not extract values from replies. It becomes Unsimulated if a
+// limitation of the simulator can explain it.
 func (v *Validator) reclassifyResult(r *rules.Result) {
 	f := r.Failure
 	if f == nil || f.Property.Class() == rules.Performance {
@@ -35,7 +37,7 @@ func (v *Validator) reclassifyResult(r *rules.Result) {
 		return
 	}
 
-	if advice := v.explainCertificate(); advice != "" {
+	if advice := cmp.Or(v.explainCertificate(), v.explainWrappedValues(r)); advice != "" {
 		r.Failure = reclassified(f, rules.ContractProgram, []string{advice})
 		return
 	}

@@ -84,6 +84,16 @@ func TestUserWithoutGo(t *testing.T) {
 		output := run(t, cli.Failed, strings.Replace(right, "store.py", "stor.py", 1), noFaults)
 		require.Regexp(t, `(?s)can't open file.*stor.py.*replay: raftcheck replay .*/programs-NoFaults`, output)
 	})
+	t.Run("a replay names a change of PATH", func(t *testing.T) {
+		testenv.Slow(t, "reruns a failure")
+		output := run(t, cli.Failed, strings.Replace(right, "/usr/bin/python3", "false", 1), `
+			export HOME=$TMPDIR
+			raftcheck program -run NoFaults -o path my.yaml || true
+			mkdir tools
+			cp /bin/false tools
+			PATH=$PWD/tools:$PATH raftcheck replay path/programs-NoFaults-seed1`)
+		require.Regexp(t, `the servers' PATH was /usr/\S+, and is now .*/tools:`, output)
+	})
 	t.Run("the printed known issue excuses the failure in another scenario", func(t *testing.T) {
 		testenv.Slow(t, "reruns a failure in Python")
 		wrong := strings.Replace(right, "store.py", "stor.py", 1)
@@ -134,6 +144,12 @@ func TestUserWithoutGo(t *testing.T) {
 	t.Run("a client without its server does not pass", func(t *testing.T) {
 		file := server + `client: {operations: [get, put], command: 'sed -u "s/,.*/}/"'}`
 		require.Contains(t, run(t, cli.NotChecked, file, noFaults), "no server received any data from it")
+	})
+	t.Run("a client that returns whole replies has no verdict", func(t *testing.T) {
+		testenv.Slow(t, "reruns a failure in Python")
+		const wrap = `sed 's/values.get(key, b"")/b"[%s]" % &/' store.py >wrapping.py; `
+		output := run(t, cli.NotChecked, strings.Replace(right, "store.py", "wrapping.py", 1), wrap+noFaults)
+		require.Contains(t, output, "such as ok: ")
 	})
 	t.Run("a script that never sleeps is named", func(t *testing.T) {
 		testenv.Slow(t, "needs seconds of CPU time")
