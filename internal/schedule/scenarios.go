@@ -41,9 +41,10 @@ func generators(p programiface.Program) []randomScenario {
 	}
 
 	const (
-		raftAmbush    = "The cluster tolerates faults between protocol steps, and recovers fully afterwards."
-		serviceAmbush = "The service stays linearizable when faults occur between protocol steps, " +
-			"and answers its clients afterwards."
+		raftAmbush = "The cluster tolerates faults at delicate moments, such as just after a vote, and " +
+			"recovers fully afterwards."
+		serviceAmbush = "The service stays linearizable when faults strike at delicate moments, and answers its " +
+			"clients afterwards."
 		combinations = "A replica with missing or conflicting entries is hit by a fault while it votes or " +
 			"catches up. It recovers, and can then vote and lead."
 		absence = "A write takes effect once, even if its client is cut off for minutes and then retries it."

@@ -80,16 +80,18 @@ var Suite = scenario.Suite{
 			Run:      rejoin,
 		},
 		{
-			Name:     "Backup",
-			Claim:    "Logs that diverged twice by fifty entries become identical quickly.",
+			Name: "Backup",
+			Claim: "Two leaders in turn are cut off with fifty uncommitted entries each. The logs converge " +
+				"quickly afterwards.",
 			Paper:    "§5.3",
 			Replicas: 5,
 			Volatile: true,
 			Run:      backup,
 		},
 		{
-			Name:     "Count",
-			Claim:    "An election, ten commands and an idle second need few messages.",
+			Name: "Count",
+			Claim: "The cluster does not send too many messages while it elects a leader, commits ten " +
+				"commands, or sits idle for a second.",
 			Paper:    "§5.2, §5.3",
 			Replicas: 3,
 			Volatile: true,

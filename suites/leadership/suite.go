@@ -17,8 +17,8 @@ var Suite = scenario.Suite{
 	Scenarios: []scenario.Scenario{
 		{
 			Name: "LongerLogOfOlderTerm",
-			Claim: "One replica has the more up-to-date log, and another has a higher current term. " +
-				"The first one is elected.",
+			Claim: "The replica with the most up-to-date log is elected, even if its current term is lower " +
+				"than another replica's.",
 			Paper:    "thesis §9.6",
 			Replicas: 3,
 			Needs:    raftiface.Features{PreVote: true},
@@ -34,8 +34,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "VoteOfTheTerm",
-			Claim: "A replica does not vote twice in a term, " +
-				"even if it sends or answers pre-votes or steps down between the two requests.",
+			Claim: "A replica remembers its vote for the whole term, even if it takes part in a pre-vote or " +
+				"steps down.",
 			Paper:    "§5.2; thesis §9.6, §6.2",
 			Replicas: 5,
 			Needs:    raftiface.Features{PreVote: true, CheckQuorum: true},
@@ -62,8 +62,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "StuckCandidate",
-			Claim: "A replica that started an election without reaching any other replica follows the leader again, " +
-				"although its own term is later.",
+			Claim: "A candidate that raised its term while it was cut off can rejoin the cluster, although " +
+				"its term was ahead of the leader's.",
 			Paper:    "thesis §9.6, §6.2",
 			Replicas: 3,
 			Needs:    raftiface.Features{PreVote: true, CheckQuorum: true},

@@ -330,8 +330,9 @@ var Suite = scenario.Suite{
 			Run:   jointWhileIdle,
 		},
 		{
-			Name:     "TransferInJoint",
-			Claim:    "If leadership is transferred during a joint configuration, the next leader ends it.",
+			Name: "TransferInJoint",
+			Claim: "If leadership is transferred during a joint configuration, the next leader completes the " +
+				"membership change.",
 			Paper:    "§6, thesis §3.10",
 			Replicas: 5, Members: 3,
 			Needs: raftiface.Features{Membership: true, JointConsensus: true, LeaderTransfer: true},

@@ -23,8 +23,9 @@ var Suite = scenario.Suite{
 	About: "No replica answers a read with a value that was already overwritten.",
 	Scenarios: []scenario.Scenario{
 		{
-			Name:     "OldSide",
-			Claim:    "A leader in a minority that does not know its successor does not return stale values.",
+			Name: "OldSide",
+			Claim: "A leader that is cut off with a minority returns no stale values, even before it learns " +
+				"that it was replaced.",
 			Paper:    "§8",
 			Replicas: 5,
 			Run:      oldSide,
@@ -213,8 +214,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "UndeliveredSnapshot",
-			Claim: "A leader that has received a snapshot answers reads only after its service has " +
-				"received it too.",
+			Claim: "A follower that installs a snapshot and then becomes leader answers no reads until it " +
+				"has delivered the snapshot to its service.",
 			Paper:         "§7; thesis §6.4",
 			Replicas:      3,
 			Needs:         snapshots,

@@ -58,7 +58,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "InstallCrash",
-			Claim:         "A replica catches up after a crash during which the others compacted their logs.",
+			Claim:         "A crashed replica catches up even if the others compacted their logs while it was down.",
 			Paper:         "§7, Figure 13",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -143,8 +143,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "AppendsAfterInstall",
-			Claim: "If AppendEntries overlaps with an installed snapshot, " +
-				"the replica stores the remaining entries or does not acknowledge them.",
+			Claim: "If a replica's snapshot already covers the first entries of an AppendEntries request, " +
+				"the replica acknowledges the rest only if it stores them.",
 			Paper:         "§5.3, §7",
 			Replicas:      3,
 			Needs:         snapshots,

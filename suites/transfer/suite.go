@@ -36,7 +36,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "Lagging",
-			Claim:    "A replica that lacks entries becomes leader after it has caught up.",
+			Claim:    "If the target of a transfer lacks entries, it catches up and then becomes leader.",
 			Paper:    "thesis §3.10",
 			Replicas: 3,
 			Needs:    needed,
