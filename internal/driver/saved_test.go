@@ -196,6 +196,7 @@ func TestShrunkFailureNeedsOnlyThePreconditionsThatItMet(t *testing.T) {
 	for name, c := range map[string]struct {
 		schedule    string
 		before, now unmet
+		endedEarly  bool
 		stopsWrites bool
 		passes      bool
 	}{
@@ -206,6 +207,16 @@ func TestShrunkFailureNeedsOnlyThePreconditionsThatItMet(t *testing.T) {
 		"steps are skipped": {schedule: "shrunk", before: unmet{rules.Essential}, now: unmet{rules.Essential}},
 		"no write works":    {schedule: "shrunk", before: unmet{write}, now: unmet{write}, stopsWrites: true},
 		"not shrunk":        {before: unmet{write}, now: unmet{write}},
+
+		"a crash prevented the snapshot": {
+			schedule: "shrunk", endedEarly: true, before: unmet{snapshot}, now: unmet{snapshot},
+		},
+		"a crash prevented the membership change": {
+			schedule: "shrunk", endedEarly: true, before: unmet{rules.ChangedMembers}, now: unmet{rules.ChangedMembers},
+		},
+		"a crash came before any background write": {
+			schedule: "shrunk", endedEarly: true, before: unmet{write, snapshot}, now: unmet{write}, passes: true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, r, f := savedTask(t)
@@ -213,6 +224,7 @@ func TestShrunkFailureNeedsOnlyThePreconditionsThatItMet(t *testing.T) {
 			f.Conditions.Operations = []string{"put"}
 			failed := s.Result(f.Seed, 3, &rules.Failure{Property: f.Property})
 			failed.Unmet = c.before
+			failed.EndedEarly = c.endedEarly
 			answerWith(s, slices.Repeat([]results.Run{failed}, 10)...)
 			_, err := s.measure(t.Context(), f, failed, saved.Counts{}, time.Minute)
 			require.NoError(t, err)
@@ -233,4 +245,18 @@ func TestShrunkFailureNeedsOnlyThePreconditionsThatItMet(t *testing.T) {
 			require.Equal(t, c.passes, shown.NotReached == "", shown.NotReached)
 		})
 	}
+}
+
+func TestReplayMustStillTearWrites(t *testing.T) {
+	s, complete, f := savedTask(t)
+	complete.Guarantees = map[string]int{string(scenario.TornWrites): 1}
+	f.Conditions = s.conditions(complete)
+	incomplete := complete
+	incomplete.Guarantees = map[string]int{string(scenario.TornWrites): 0}
+
+	audit := s.newAudit(f, incomplete)
+	require.Equal(t, []string{"no run completes these operations anymore: recovery from torn writes"}, audit.result())
+
+	audit.add(complete)
+	require.Empty(t, audit.result())
 }

@@ -74,6 +74,8 @@ type Run struct {
 	NotReached string `json:"not_reached,omitempty"`
 	// Unmet has the preconditions that the run has not met, even if it failed.
 	Unmet []rules.Precondition `json:"unmet,omitempty"`
+	// EndedEarly means that a failure stopped the run, as opposed to being found by the checks after its end.
+	EndedEarly bool `json:"ended_early,omitempty"`
 	// Faults is the number of faults that took effect.
 	Faults int `json:"faults"`
 	// Guarantees says how often the probes of a random schedule have checked each guarantee, such as "restarts".

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/yamlname"
 )
 
@@ -31,9 +32,15 @@ type Conditions struct {
 	Unmet []rules.Precondition `json:"unmet,omitempty"`
 }
 
-// AddUnmet adds the preconditions that a failed run has not met.
+// AddUnmet adds the preconditions that a failed run has not met. If the failure ended the run, it may have prevented
+// them itself, as a crash while sending the first snapshot does. Only the background write is added then, because
+// [Conditions.Operations] reveals an edit that stops the writes.
 func (c *Conditions) AddUnmet(failed results.Run) {
-	c.Unmet = slices.Concat(c.Unmet, failed.Unmet)
+	for _, p := range failed.Unmet {
+		if !failed.EndedEarly || p == rules.AcknowledgedWrite {
+			c.Unmet = append(c.Unmet, p)
+		}
+	}
 	slices.Sort(c.Unmet)
 	c.Unmet = slices.Compact(c.Unmet)
 }
@@ -50,9 +57,13 @@ func (f *Failure) NotReachedBy(r results.Run) string {
 	return ""
 }
 
-// Operations returns the kinds of operations that the clients and the administrator have completed in a run.
+// Operations returns the kinds of operations that the clients and the administrator have completed in a run. The
+// check of torn writes counts as one, because an edit to the program can keep it from completing.
 func Operations(r results.Run) []string {
 	kinds := slices.Clone(r.Kinds)
+	if r.Guarantees[string(scenario.TornWrites)] > 0 {
+		kinds = append(kinds, "recovery from torn writes")
+	}
 	if r.Program == nil {
 		return kinds
 	}

@@ -233,6 +233,7 @@ func (w Worker) summarize(result *rules.Result, o Options, seed uint64) results.
 
 	r.NotReached = result.NotReached
 	r.Unmet = result.Unmet
+	r.EndedEarly = result.EndedEarly
 	r.Faults = result.FaultsInEffect
 	r.Guarantees = result.Guarantees
 	r.Store = result.Store
