@@ -37,8 +37,17 @@ func connectToKVD(_ context.Context, n programiface.Node) (programiface.Connecti
 	}, nil
 }
 
+// syncMetadata is C++ that updates and syncs a small file as often as the variable META says.
+const syncMetadata = `
+	for (int i = 0; getenv("META") && i < atoi(getenv("META")); i++) {
+		static int meta = open("meta", O_RDWR | O_CREAT, 0644);
+		long version = random();
+		check(pwrite(meta, &version, sizeof version, 0) > 0 && fsync(meta) == 0, "meta");
+	}
+`
+
 // buildKVD compiles the tutorial's server without its deliberate bug. The variable KEEP or EXIT in its environment
-// makes it mishandle a torn record.
+// makes it mishandle a torn record, and with HEADER it only removes one that has become zeros.
 func buildKVD(t *testing.T) (path string) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
@@ -48,8 +57,10 @@ func buildKVD(t *testing.T) (path string) {
 
 	source := string(data)
 	for old, edited := range map[string]string{
-		"write_buffer();\n        if (!buffer.empty())": "if (buffer.empty()) return; write_buffer();",
-		"check(ftruncate": `if (getenv("KEEP")) break; if (getenv("EXIT")) errx(1, "torn record"); check(ftruncate`,
+		"write_buffer();\n        if (!buffer.empty())": "if (buffer.empty()) return;" + syncMetadata +
+			"write_buffer();",
+		"check(ftruncate": `if (getenv("KEEP") || (getenv("HEADER") && data[valid])) break;
+			if (getenv("EXIT")) errx(1, "torn record"); check(ftruncate`,
 	} {
 		require.Contains(t, source, old)
 		source = strings.Replace(source, old, edited, 1)
@@ -71,20 +82,47 @@ func TestTornRecords(t *testing.T) {
 	})
 	correct.Command = buildKVD(t) // The client process repeats the test up to prepare, and cannot run a compiler.
 	correct.Binaries.Main = correct.Command
-	withBug := func(name string) programs.Setup {
+	withEnv := func(env ...string) programs.Setup {
 		p := correct
-		p.Env = func(programiface.Node) []string { return []string{name + "=1"} }
+		p.Env = func(programiface.Node) []string { return env }
 		return p
 	}
 
 	t.Run("the server removes them", func(t *testing.T) {
-		r := runScenario(t, correct, "PowerLosses", 1)
-		require.Nil(t, r.Failure)
-		require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
+		for _, meta := range []string{"META=0", "META=2"} {
+			r := runScenario(t, withEnv(meta), "PowerLosses", 1)
+			require.Nil(t, r.Failure)
+			require.False(t, r.EndedEarly)
+			require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)], meta)
+		}
 	})
+	t.Run("the check does not count if one log stays intact", func(t *testing.T) {
+		p := correct
+		p.Env = func(n programiface.Node) []string {
+			if n.Number == 1 {
+				return []string{"META=3"}
+			}
+			return nil
+		}
+		r := runScenario(t, p, "PowerLosses", 1)
+		require.Nil(t, r.Failure)
+		require.Zero(t, r.Guarantees[string(scenario.TornWrites)])
+	})
+	for name, env := range map[string][]string{
+		"the log has the second fsync":  {"KEEP=1", "META=1"},
+		"the log has the third fsync":   {"KEEP=1", "META=2"},
+		"the server only removes zeros": {"HEADER=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := runScenario(t, withEnv(env...), "PowerLosses", 1)
+			requireFailure(t, r, rules.Linearizability, "torn write")
+			require.True(t, r.EndedEarly)
+			require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
+		})
+	}
 	t.Run("the server appends after them", func(t *testing.T) {
 		for seed := uint64(1); seed <= 5; seed++ {
-			r := runScenario(t, withBug("KEEP"), "PowerLosses", seed)
+			r := runScenario(t, withEnv("KEEP=1"), "PowerLosses", seed)
 			requireFailure(t, r, rules.Linearizability, "^stale read.*on server .*torn write")
 			require.NotRegexp(t, `replica \d`, r.Failure.String())
 		}
@@ -94,7 +132,7 @@ func TestTornRecords(t *testing.T) {
 			c.StartBusyClients(6)
 			c.FillDisk(2)
 			c.Sleep(time.Minute)
-		}}.on(t, withBug("EXIT"))
+		}}.on(t, withEnv("EXIT=1"))
 		requireFailure(t, r, rules.Recovery, "server 2 does not start after a disk error.*torn record")
 	})
 	t.Run("an exit is not explained by another server's disk", func(t *testing.T) {

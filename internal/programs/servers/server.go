@@ -65,8 +65,9 @@ type Status struct {
 
 // A Loss describes the unsynced changes that a power loss has destroyed.
 type Loss struct {
-	At     time.Duration
-	IsTorn bool // see [Server.SetTearsWrites]
+	At          time.Duration
+	IsTorn      bool  // see [Server.SetTearsWrites]
+	MaxUnsynced int64 // the most unsynced bytes that any of the damaged files had
 	machine.Losses
 }
 

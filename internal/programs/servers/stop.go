@@ -37,6 +37,9 @@ func (c *Cluster) losePower(s *Server) {
 		lose = s.Machine.TearWrites
 	}
 	lost := lose()
+	for _, l := range lost {
+		loss.MaxUnsynced = max(loss.MaxUnsynced, l.Unsynced)
+	}
 	if len(lost) > 0 {
 		loss.Losses = machine.DescribeLosses(lost)
 		c.sim.Note("server %d loses %s", s.ID, loss.Lines[0])

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -43,41 +44,66 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	v.workload.PauseClients()
 	defer v.workload.ResumeClients()
 
-	anyTorn := false
-	for _, server := range v.cluster.MemberIDs() {
-		torn := v.tearWrite(client, server)
-		anyTorn = anyTorn || torn
+	members := v.cluster.MemberIDs()
+	tornServers := 0
+	for _, server := range members {
+		torn := v.tearWrites(client, server)
+		if torn {
+			tornServers++
+		}
 	}
 	v.awaitRecovery(client)
-	if !anyTorn {
+	if tornServers == 0 {
 		return
 	}
 
+	// A lost write is always a violation, but a surviving one is only evidence if no log was intact.
 	read, checked := v.killAfterWrite(client, checker.Put)
+	if checked && tornServers == len(members) {
+		v.sim.CountGuarantee(scenario.TornWrites)
+	}
 	if checked && read.Value == "" { // Servers that have lost their logs can flood each other, which is slow to run.
 		v.sim.Fail(rules.Linearizability, "an acknowledged write was missing after the servers had restarted")
-	}
-	if checked {
-		v.sim.CountGuarantee(scenario.TornWrites)
 	}
 	v.awaitRecovery(client)
 }
 
-// tearWrite writes a key, and makes a server lose power in its next fsync. It reports whether that has torn a write.
-func (v *Validator) tearWrite(client *workload.Client, server int) (torn bool) {
-	writable := v.awaitRecovery(client)
+// tearWrites makes a server lose power in each of the first fsyncs of a write in turn, because it may sync other files
+// before its log. It reports whether that has torn a change that is large enough to contain the value.
+func (v *Validator) tearWrites(client *workload.Client, server int) (torn bool) {
+	const maxSyncs = 3 // enough for a file of metadata, its directory and the log
 	s := v.cluster.Servers[server]
 	lossesBefore := len(s.Status().Losses)
-	restore := client.UseMaxValueSize() // A large record keeps its header, while a small one usually becomes zeros.
+	for nth := 1; nth <= maxSyncs; nth++ {
+		crashed := v.crashInSync(client, s, nth)
+		if !crashed {
+			break
+		}
+	}
+
+	minBytes := int64(v.mediumValueSize() / 2) // The program may compress the value.
+	return slices.ContainsFunc(s.Status().Losses[lossesBefore:], func(l servers.Loss) bool {
+		return l.IsTorn && l.MaxUnsynced >= minBytes
+	})
+}
+
+// crashInSync writes a key, and tears the server's unsynced writes in its nth fsync, if it gets that far.
+func (v *Validator) crashInSync(client *workload.Client, s *servers.Server, nth int) (crashed bool) {
+	writable := v.awaitRecovery(client)
+	v.sim.Sleep(v.cluster.Election / commitsPerElection) // A follower may still be syncing the previous write.
+
+	// A record of several sectors keeps its header, while a small one usually becomes zeros.
+	restore := client.UseValueSize(v.mediumValueSize())
 	defer restore()
 
+	instance := s.Instance()
 	s.SetTearsWrites(true)
-	v.sim.CrashBeforeSave(server, 1)
+	v.sim.CrashBeforeSave(s.ID, nth)
 	client.PutFreshKey(writable)
-	v.sim.Until(v.cluster.Election/5, s.Instance().IsDown) // Give up soon, because it may not store this key.
-	v.sim.RemoveCrashPoint(server)
+	v.sim.Until(v.cluster.Election/5, instance.IsDown) // Give up soon, because there may be no such fsync.
+	v.sim.RemoveCrashPoint(s.ID)
 	s.SetTearsWrites(false)
-	return len(s.Status().Losses) > lossesBefore
+	return instance.IsDown()
 }
 
 // canKillAfterWrite reports whether the client can read and write, and the program's quorums are majorities.

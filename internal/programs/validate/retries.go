@@ -99,14 +99,9 @@ func (v *Validator) restartPeers(client *workload.Client, forwarder, other int) 
 
 // fillLog writes at a server for a short time, during which a forwarder is unlikely to give up.
 func (v *Validator) fillLog(client *workload.Client, server int) {
-	const (
-		maxWrites  = 100
-		valueBytes = 1000
-	)
-	if p := v.cluster.Program; p.Generate == nil { // With a custom model, no value is ever large.
-		restore := client.UseValueSize(min(valueBytes, cmp.Or(p.MaxValueSize, valueBytes)))
-		defer restore()
-	}
+	const maxWrites = 100
+	restore := client.UseValueSize(v.mediumValueSize())
+	defer restore()
 
 	deadline := v.sim.Now() + v.cluster.Election/4
 	for i := 0; i < maxWrites && v.sim.Now() < deadline; i++ {
@@ -267,4 +262,15 @@ func (v *Validator) overlapReads(client *workload.Client, forwarder, other int) 
 	release()
 	waitForFirst()
 	waitForSecond()
+}
+
+// mediumValueSize returns about a kilobyte, or the program's limit if that is lower. With a custom model it returns 0,
+// because no value is ever large.
+func (v *Validator) mediumValueSize() int {
+	const valueBytes = 1000
+	p := v.cluster.Program
+	if p.Generate != nil {
+		return 0
+	}
+	return min(valueBytes, cmp.Or(p.MaxValueSize, valueBytes))
 }
