@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"strconv"
+	"strings"
 )
 
 // The client history stores a large value as a short name such as "4-6-65536B": the sixth value of client 4, with 65536
@@ -15,12 +16,15 @@ import (
 const (
 	// MaxValueSize is the size of the largest value that a client may write.
 	MaxValueSize = 1_000_000
-	// maxNameBytes is the maximum length, in bytes, of a value in the client history.
+	// maxNameBytes is the maximum length, in bytes, of a written value in the client history.
 	maxNameBytes = 64
 )
 
 // largeName matches the name at the beginning of a large value.
 var largeName = regexp.MustCompile(`^\d+-\d+-(\d{1,7})B`)
+
+// embeddedName matches a short value, or the name of a large one, within other text.
+var embeddedName = regexp.MustCompile(`\b\d{1,7}-\d{1,7}(-\d{1,7}B|\b)`)
 
 // ValueSize returns the number of bytes for which a value of the history stands.
 func ValueSize(value string) int {
@@ -59,7 +63,7 @@ func ExpandValue(value string) string {
 func AbridgeValue(bytes string) string {
 	name := largeName.FindString(bytes)
 	if name == "" && len(bytes) > maxNameBytes {
-		return fmt.Sprintf("%s… (%d bytes)", bytes[:maxNameBytes/4], len(bytes))
+		return describeLongReply(bytes)
 	}
 	if name == "" {
 		return bytes
@@ -77,4 +81,15 @@ func AbridgeValue(bytes string) string {
 		return fmt.Sprintf("%s, cut after %d bytes", name, equal)
 	}
 	return fmt.Sprintf("%s, wrong after %d of %d bytes", name, equal, len(bytes))
+}
+
+// describeLongReply abridges text that does not begin with a name. It keeps the parts that look like values, because
+// they reveal a client that returns whole replies.
+func describeLongReply(reply string) string {
+	const maxNames = 8 // Dates look like values too.
+	contents := ""
+	if names := embeddedName.FindAllString(reply, maxNames); names != nil {
+		contents = ", including " + strings.Join(names, " ")
+	}
+	return fmt.Sprintf("%s… (%d bytes%s)", reply[:maxNameBytes/4], len(reply), contents)
 }
