@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -165,6 +166,32 @@ func TestServersThatNeverAnswerAreNamed(t *testing.T) {
 	require.Regexp(t, "WARNING: server 2 NEVER accepted a connection.*127.0.1.3:81.*connection refused", notes)
 	require.NotContains(t, notes, "server 0")
 	require.Equal(t, 1, strings.Count(notes, "as expected if only the leader serves clients"))
+}
+
+func TestOnlySilentServerIsNamed(t *testing.T) {
+	testenv.Slow(t, "runs whole programs until they time out")
+	p := threeServers("")
+	p.Connect = func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
+		conn, err := connectToQuorum(ctx, n)
+		conn.GetLocal = nil
+		if err != nil || n.Host != n.Hosts[2] {
+			return conn, err
+		}
+		deny := func(ctx context.Context, key string) error {
+			_, err := conn.Get(ctx, key) // The server accepts the connection.
+			return errors.Join(errors.New("access denied"), err)
+		}
+		return programiface.Connection{
+			Get: func(ctx context.Context, key string) (string, error) { return "", deny(ctx, key) },
+			Put: func(ctx context.Context, key, _ string) error { return deny(ctx, key) },
+		}, nil
+	}
+
+	r := storeRun{servers: 3, steps: noSteps}.on(t, prepare(t, p))
+	require.Nil(t, r.Failure, "%v", r.Failure)
+	notes := strings.Join(r.Hints, "\n")
+	require.Regexp(t, "server 2 never answered an operation.*access denied", notes)
+	require.NotContains(t, notes, "only the leader")
 }
 
 func TestFaultsWithoutALeader(t *testing.T) {

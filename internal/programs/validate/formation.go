@@ -193,6 +193,7 @@ func (v *Validator) FindSilentServers(client *workload.Client) {
 	}
 
 	v.allServersAnswer = len(silent) == 0
+	v.followersAnswer = len(v.cluster.MemberIDs())-len(silent) > 1
 }
 
 // readFromEach sends one read to each of the targets, and returns those that have not answered.
@@ -205,18 +206,25 @@ func readFromEach(client *workload.Client, targets []int) (silent []int) {
 	return silent
 }
 
-// noteSilentServers notes that the final reads were incomplete, and warns of members that no client has reached. The
-// note names no servers, so that a summary has it once although each run may have another leader.
+// noteSilentServers notes that the final reads were incomplete, and warns of members that no client has reached. If
+// only the leader answers, the note names no servers, so that a summary has it once although the leaders differ.
 func (v *Validator) noteSilentServers() {
-	v.notes = append(v.notes, "some servers did not answer reads, as expected if only the leader serves clients. "+
-		"The final reads skipped them")
+	note := "some servers did not answer reads"
+	if !v.followersAnswer {
+		note += ", as expected if only the leader serves clients"
+	}
+	v.notes = append(v.notes, note+". The final reads skipped them")
 
 	for _, i := range v.cluster.MemberIDs() {
 		s := v.cluster.Servers[i]
-		if s.Status().AnsweredAt > 0 || s.Machine.HasAcceptedClient() {
-			continue
+		switch {
+		case s.Status().AnsweredAt > 0:
+		case !s.Machine.HasAcceptedClient():
+			v.notes = append(v.notes, fmt.Sprintf("WARNING: server %d NEVER accepted a connection from a client, "+
+				"so it may not have joined the cluster. Its last error was: %s", i, v.lastErrorOf(i)))
+		case v.followersAnswer:
+			v.notes = append(v.notes,
+				fmt.Sprintf("server %d never answered an operation. Its last error was: %s", i, v.lastErrorOf(i)))
 		}
-		v.notes = append(v.notes, fmt.Sprintf("WARNING: server %d NEVER accepted a connection from a client, "+
-			"so it may not have joined the cluster. Its last error was: %s", i, v.lastErrorOf(i)))
 	}
 }

@@ -23,10 +23,12 @@ type Validator struct {
 	// allServersAnswer means that every server has answered a read before the first fault. Only then must every
 	// server answer afterwards.
 	allServersAnswer bool
-	divergedServer   *servers.Server       // the server that has violated Equal Copies, or nil
-	evidence         rules.ProgramEvidence // the validator's own counts
-	notes            []string              // hints for the result
-	corruption       corruptionState
+	// followersAnswer means that more than one server has answered a read before the first fault.
+	followersAnswer bool
+	divergedServer  *servers.Server       // the server that has violated Equal Copies, or nil
+	evidence        rules.ProgramEvidence // the validator's own counts
+	notes           []string              // hints for the result
+	corruption      corruptionState
 }
 
 // New returns a validator for the given parts of a run.
