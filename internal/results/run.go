@@ -74,7 +74,7 @@ type Run struct {
 	NotReached string `json:"not_reached,omitempty"`
 	// Unmet has the preconditions that the run has not met, even if it failed.
 	Unmet []rules.Precondition `json:"unmet,omitempty"`
-	// EndedEarly means that a failure stopped the run, as opposed to being found by the checks after its end.
+	// EndedEarly means that a failure stopped the run during its faults, before the final recovery and checks.
 	EndedEarly bool `json:"ended_early,omitempty"`
 	// Faults is the number of faults that took effect.
 	Faults int `json:"faults"`

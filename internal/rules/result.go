@@ -28,7 +28,7 @@ type Result struct {
 	NotReached string
 	// Unmet has the preconditions that the run has not met, even if it failed.
 	Unmet []Precondition
-	// EndedEarly means that a failure stopped the run, as opposed to being found by the checks after its end.
+	// EndedEarly means that a failure stopped the run during its faults, before the final recovery and checks.
 	EndedEarly bool
 	// FaultsInEffect is the number of faults that took effect: a node crashed, a link was cut, a save was delayed.
 	// Healing, skipped faults and crash points that no save reached do not count.

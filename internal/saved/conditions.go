@@ -32,7 +32,7 @@ type Conditions struct {
 	Unmet []rules.Precondition `json:"unmet,omitempty"`
 }
 
-// AddUnmet adds the preconditions that a failed run has not met. If the failure ended the run, it may have prevented
+// AddUnmet adds the preconditions that a failed run has not met. An early failure may have prevented
 // them itself, as a crash while sending the first snapshot does. Only the background write is added then, because
 // [Conditions.Operations] reveals an edit that stops the writes.
 func (c *Conditions) AddUnmet(failed results.Run) {

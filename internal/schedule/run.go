@@ -59,11 +59,14 @@ func (s Schedule) startClients(c runningSystem) {
 // performActions performs each action at its time, and returns at the end of the schedule.
 func (s Schedule) performActions(c runningSystem) {
 	var waited Moment // how far the schedule's clock lags behind the simulation's
-	for _, a := range s.Actions {
+	for i, a := range s.Actions {
 		if s.Burst > 0 {
 			c.runner.(scenario.Programs).BurstAround(time.Duration(waited + a.At))
 		}
 		sleepUntil(c.Sim, waited+a.At)
+		if a.Do == Probe && i == len(s.Actions)-1 {
+			c.Sim.MarkFaultsDone()
+		}
 		began := c.Now()
 		a.perform(c)
 		if s.Burst > 0 && a.Do == Pause { // No action marks the end of a pause.

@@ -29,7 +29,7 @@ func (s *Sim) result(outcome bubble.Outcome) *rules.Result {
 	}
 
 	r := s.observer.End(f)
-	r.EndedEarly = r.Failure != nil
+	r.EndedEarly = r.Failure != nil && !s.lifecycle.faultsDone.Load()
 	r.Replicas = s.Size()
 	r.Choices = s.choices.all()
 	r.Virtual = time.Duration(s.lifecycle.ended.Load())

@@ -24,6 +24,7 @@ type lifecycle struct {
 	clock      atomic.Int64    // the virtual time, for the watchdog outside of the bubble
 	printed    atomic.Int64    // bytes that nodes printed
 	hasPaused  atomic.Bool     // for [Config.Debug]
+	faultsDone atomic.Bool     // see [Sim.MarkFaultsDone]
 
 	// polled is the instance whose state the current [Sim.PollStates] is waiting for, or nil.
 	polled atomic.Pointer[Instance]
@@ -62,6 +63,13 @@ func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
 
 // HasEnded reports whether the scenario is over. The nodes are killed then.
 func (s *Sim) HasEnded() bool { return s.lifecycle.ended.Load() != 0 }
+
+// MarkFaultsDone records that only the final recovery and checks remain, so a later failure does not end the run early.
+func (s *Sim) MarkFaultsDone() {
+	if !s.IsStopping() {
+		s.lifecycle.faultsDone.Store(true)
+	}
+}
 
 // Daemon runs f on a goroutine that outlasts the scenario and the nodes. f must return when closing is closed.
 func (s *Sim) Daemon(f func(closing <-chan struct{})) {
@@ -106,6 +114,7 @@ func (s *Sim) runInBubble(scenario func()) {
 		s.lifecycle.begun = s.Now()
 		s.stalls.begin()
 		runSteps(scenario)
+		s.MarkFaultsDone()
 		s.system.Settle()
 		s.awaitAnswers()
 	}, timeout, s.lifecycle.stopped)

@@ -47,7 +47,8 @@ const syncMetadata = `
 `
 
 // buildKVD compiles the tutorial's server without its deliberate bug. The variable KEEP or EXIT in its environment
-// makes it mishandle a torn record, and with HEADER it only removes one that has become zeros.
+// makes it mishandle a torn record, and with HEADER it only removes one that has become zeros. With ZEROS it
+// removes all but those.
 func buildKVD(t *testing.T) (path string) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
@@ -60,6 +61,7 @@ func buildKVD(t *testing.T) (path string) {
 		"write_buffer();\n        if (!buffer.empty())": "if (buffer.empty()) return;" + syncMetadata +
 			"write_buffer();",
 		"check(ftruncate": `if (getenv("KEEP") || (getenv("HEADER") && data[valid])) break;
+			if (getenv("ZEROS") && !data[valid]) break;
 			if (getenv("EXIT")) errx(1, "torn record"); check(ftruncate`,
 	} {
 		require.Contains(t, source, old)
@@ -96,15 +98,22 @@ func TestTornRecords(t *testing.T) {
 			require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)], meta)
 		}
 	})
+	t.Run("the server takes zeros for the end of its log", func(t *testing.T) {
+		requireFailure(t, runScenario(t, withEnv("ZEROS=1"), "PowerLosses", 2), rules.Linearizability, "torn write")
+
+		r := runScenario(t, correct, "PowerLosses", 2)
+		require.Nil(t, r.Failure)
+		require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
+	})
 	t.Run("the check does not count if one log stays intact", func(t *testing.T) {
 		p := correct
 		p.Env = func(n programiface.Node) []string {
 			if n.Number == 1 {
-				return []string{"META=3"}
+				return []string{"META=4"}
 			}
 			return nil
 		}
-		r := runScenario(t, p, "PowerLosses", 1)
+		r := runScenario(t, p, "PowerLosses", 2) // The value is short, so the metadata could contain it.
 		require.Nil(t, r.Failure)
 		require.Zero(t, r.Guarantees[string(scenario.TornWrites)])
 	})
@@ -116,7 +125,7 @@ func TestTornRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := runScenario(t, withEnv(env...), "PowerLosses", 1)
 			requireFailure(t, r, rules.Linearizability, "torn write")
-			require.True(t, r.EndedEarly)
+			require.False(t, r.EndedEarly, "the final probe follows all faults of the schedule")
 			require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
 		})
 	}
@@ -146,5 +155,6 @@ func TestTornRecords(t *testing.T) {
 		}}.on(t, correct)
 		requireFailure(t, r, rules.ServerError, "server 2 exited")
 		require.Empty(t, r.Failure.Causes)
+		require.True(t, r.EndedEarly)
 	})
 }

@@ -69,22 +69,32 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 }
 
 // tearWrites makes a server lose power in each of the first fsyncs of a write in turn, because it may sync other files
-// before its log. It reports whether that has torn a change that is large enough to contain the value.
+// before its log. It reports whether that has covered all fsyncs, and torn a change that could contain the value.
 func (v *Validator) tearWrites(client *workload.Client, server int) (torn bool) {
-	const maxSyncs = 3 // enough for a file of metadata, its directory and the log
+	const maxSyncs = 4 // a file of metadata, its directory, the log, and an attempt that finds no further fsync
 	s := v.cluster.Servers[server]
 	lossesBefore := len(s.Status().Losses)
-	for nth := 1; nth <= maxSyncs; nth++ {
-		crashed := v.crashInSync(client, s, nth)
-		if !crashed {
-			break
-		}
+	crashed := true
+	for nth := 1; crashed && nth <= maxSyncs; nth++ {
+		crashed = v.crashInSync(client, s, nth)
+	}
+	if crashed { // The log may have a later fsync.
+		return false
 	}
 
-	minBytes := int64(v.mediumValueSize() / 2) // The program may compress the value.
+	minBytes := int64(v.tornValueSize() / 2) // The program may compress the value.
 	return slices.ContainsFunc(s.Status().Losses[lossesBefore:], func(l servers.Loss) bool {
 		return l.IsTorn && l.MaxUnsynced >= minBytes
 	})
+}
+
+// tornValueSize returns the size of the values whose writes are torn, or 0 for short ones. It alternates between seeds,
+// because a record of several sectors keeps its header, while a short one usually becomes zeros.
+func (v *Validator) tornValueSize() int {
+	if v.sim.Seed()%2 == 0 {
+		return 0
+	}
+	return v.mediumValueSize()
 }
 
 // crashInSync writes a key, and tears the server's unsynced writes in its nth fsync, if it gets that far.
@@ -92,8 +102,7 @@ func (v *Validator) crashInSync(client *workload.Client, s *servers.Server, nth 
 	writable := v.awaitRecovery(client)
 	v.sim.Sleep(v.cluster.Election / commitsPerElection) // A follower may still be syncing the previous write.
 
-	// A record of several sectors keeps its header, while a small one usually becomes zeros.
-	restore := client.UseValueSize(v.mediumValueSize())
+	restore := client.UseValueSize(v.tornValueSize())
 	defer restore()
 
 	instance := s.Instance()
