@@ -88,7 +88,7 @@ func (n *Node) checkAcknowledgement(t *transition, before, after *member) {
 		n.expect(t.replicates(), "a follower that has missed a commit learns of it with its next acknowledgement")
 	}
 	if reply := t.reply(raftpb.MsgApp); reply != nil && *told == commit {
-		n.expect(len(reply.GetEntries()) > 0, "an acknowledgement triggers a message only if there is "+
-			"something new to send")
+		n.expect(len(reply.GetEntries()) > 0,
+			"an acknowledgement triggers a message only if there is something new to send")
 	}
 }
