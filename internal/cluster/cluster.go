@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/internal/syncmap"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -26,9 +26,9 @@ type Cluster struct {
 	reader   *clients.Client // reads for the Busy guarantee; nil until first used
 
 	commands         atomic.Int64                  // number of commands so far
-	texts            sync.Map                      // Command → its name in the trace
-	started          sync.Map                      // name of a command → the number of its operation in the history
-	snapshots        sync.Map                      // the name of each snapshot that a service has taken → its index
+	texts            syncmap.Map[Command, string]  // Command → its name in the trace
+	started          syncmap.Map[string, int]      // name of a command → the number of its operation in the history
+	snapshots        syncmap.Map[string, int]      // the name of each snapshot that a service has taken → its index
 	failedRepeat     atomic.Pointer[string]        // describes a repeated call of Snapshot that panicked, or is nil
 	awaited          atomic.Int64                  // the index of the last command that replicas should apply
 	lastProposal     atomic.Pointer[Proposal]      // the last proposal of the highest term, or nil
@@ -51,6 +51,9 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 		replicas:             make([]atomic.Pointer[replica], config.Replicas),
 		delays:               make([]serviceDelay, config.Replicas),
 		snapshotEvery:        make([]atomic.Int64, config.Replicas),
+		texts:                syncmap.New[Command, string](),
+		started:              syncmap.New[string, int](),
+		snapshots:            syncmap.New[string, int](),
 	}
 
 	c.Sim = sim.New(config, sim.Hooks{

@@ -150,7 +150,7 @@ func (c *Cluster) textOf(cmd Command) string {
 	if !known {
 		text, _ = c.texts.LoadOrStore(cmd, cmd.String())
 	}
-	return text.(string)
+	return text
 }
 
 // recordStart records what Start returned for a command.
@@ -177,12 +177,11 @@ func (r *replica) recordStart(text string, index, term int, isLeader bool) {
 func (c *Cluster) completeHistory() {
 	history := c.pool.Recorder.History()
 	effects := map[int]int{} // by operation, see [rules.Checker.Effect]
-	for text, number := range c.started.Range {
-		operation := number.(int)
+	for text, operation := range c.started.Range {
 		if history[operation-1].Outcome != checker.Unknown {
 			continue
 		}
-		index := rules.Ask(c.Observer(), func(c *rules.Checker) int { return c.Effect(text.(string)) })
+		index := rules.Ask(c.Observer(), func(c *rules.Checker) int { return c.Effect(text) })
 		if other, known := effects[operation]; known {
 			index = max(index, other)
 		}

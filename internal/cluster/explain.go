@@ -1,6 +1,10 @@
 package cluster
 
-import "github.com/raftcheck/raftcheck/internal/rules"
+import (
+	"maps"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
+)
 
 // explain implements [sim.Hooks.Explain].
 func (c *Cluster) explain(r *rules.Result) (bug, cause, context rules.Explanation) {
@@ -9,9 +13,6 @@ func (c *Cluster) explain(r *rules.Result) (bug, cause, context rules.Explanatio
 		bug.Causes = []string{*repeat}
 	}
 
-	commands := map[string]int{}
-	for text, operation := range c.started.Range {
-		commands[text.(string)] = operation.(int)
-	}
+	commands := maps.Collect(c.started.Range)
 	return bug, cause, r.ExplainPath(commands)
 }

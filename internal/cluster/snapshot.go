@@ -69,10 +69,8 @@ func (r *replica) callAgain(index int, snapshot func()) {
 
 // snapshotIndex implements [sim.Hooks.SnapshotIndex].
 func (c *Cluster) snapshotIndex(snapshot []byte) int {
-	if index, ok := c.snapshots.Load(snapshotName(snapshot)); ok {
-		return index.(int)
-	}
-	return 0
+	index, _ := c.snapshots.Load(snapshotName(snapshot))
+	return index
 }
 
 // install checks a snapshot from the apply channel and replaces the service's state with it.

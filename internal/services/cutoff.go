@@ -127,7 +127,7 @@ func (c *Services) setLoss(lose bool, kind string, server int, text string, link
 			c.CountFault()
 		}
 		for i := range c.ports {
-			if cl := c.ports[i].Load(); cl == nil || !cl.isController {
+			if cl := c.portOf(i); cl == nil || !cl.isController {
 				link(c.Size() + i).SetConditions(conditions)
 			}
 		}

@@ -25,7 +25,7 @@ func (c *Services) Release(client *clients.Client, name string) {
 
 // callLocker calls a method of the client under test, and waits until it returns.
 func (c *Services) callLocker(client *clients.Client, method, name string, call func(serviceiface.Locker, string)) {
-	cl := c.ports[client.ID].Load()
+	cl := c.portOf(client.ID)
 	what := fmt.Sprintf("%s of lock %q", method, name)
 	if cl.locker == nil {
 		c.Fail(rules.ContractMake, "the service declares Locks, but its client is not a serviceiface.Locker")

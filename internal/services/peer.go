@@ -136,7 +136,7 @@ func (p clientPeer) throttle() {
 
 // PendingCalls returns a condition that holds when the present calls of a client to a server have ended.
 func (c *Services) PendingCalls(client *clients.Client, server int) (haveEnded func() bool) {
-	stats := &c.ports[client.ID].Load().servers[server]
+	stats := &c.portOf(client.ID).servers[server]
 	begun := stats.begun.Load()
 	return func() bool { return stats.ended.Load() >= begun }
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/paths"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/internal/syncmap"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
@@ -37,12 +37,12 @@ type Services struct {
 	groups  [][]int // the nodes of each group, which are consecutive
 
 	pool         *clients.Pool
-	ports        [maxClients]atomic.Pointer[port] // indexed by client ID; nil until the client exists
-	spareKeys    *clients.Keys                    // the keys that [Services.Write] chooses from
-	probeClients int                              // the number of new clients that probes have created
+	ports        [maxClients]atomic.Value // see portOf
+	spareKeys    *clients.Keys            // the keys that [Services.Write] chooses from
+	probeClients int                      // the number of new clients that probes have created
 	cutoffs      cutoffs
 
-	lockHolders   sync.Map // name of a lock → ID of the client that holds it
+	lockHolders   syncmap.Map[string, int] // name of a lock → ID of the client that holds it
 	unanswered    unanswered
 	states        states
 	paths         *paths.Recorder        // gets the values of messages only if the run has [sim.Config.Contents]
@@ -57,9 +57,17 @@ const (
 	answerTimeout = time.Minute
 )
 
+// portOf returns the port of a client, or nil until the client exists. With an atomic.Pointer, every package that
+// imports this one would compile wrappers for all the methods that a port embeds.
+func (c *Services) portOf(id int) *port {
+	p, _ := c.ports[id].Load().(*port)
+	return p
+}
+
 // Run runs a scenario on servers of a service, and returns the checked result.
 func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Services)) *rules.Result {
 	c := &Services{service: service, spareKeys: clients.NewKeys("s", len(spareKeyNames), 0)}
+	c.lockHolders = syncmap.New[string, int]()
 	c.unanswered.handling = map[*trace.Message]trace.Event{}
 	c.states.first = map[snapshotID]*savedState{}
 	c.groups, config.Replicas = service.assignNodes(config.Replicas)
@@ -137,7 +145,7 @@ func (c *Services) mustFinish(wait func(), what string) {
 	if !c.WaitFor(wait, c.AfterOutage(timeout)) {
 		facts := []string{sim.Sprintf("%s had not finished %v after the faults stopped", what, timeout)}
 		for id := range c.ports {
-			if cl := c.ports[id].Load(); cl != nil && cl.operation.Load() != "" {
+			if cl := c.portOf(id); cl != nil && cl.operation.Load() != "" {
 				facts = append(facts,
 					fmt.Sprintf("client %d is still waiting for an answer to %v. %s",
 						id, cl.operation.Load(), cl.describeRequests()))
@@ -179,7 +187,7 @@ func (c *Services) finalReads(reader *clients.Client) {
 		c.NoteNotReached(rules.AcknowledgedWrite, "every write in the scenario returned an error")
 	}
 	for _, op := range unproven {
-		writer := c.ports[op.Client].Load() // another client than the reader, which must ask the servers
+		writer := c.portOf(op.Client) // another client than the reader, which must ask the servers
 		if !writer.Repeat(op.Input, sim.SettleTimeout) {
 			c.failOnlyErrors(fmt.Sprintf("%s of key %s", clients.FunctionOf(op.Input.Kind), op.Input.Key))
 		}

@@ -19,7 +19,7 @@ import (
 func (c *Services) CheckSpeed(writes int) {
 	c.StopStalls()
 	client := c.NewClient()
-	cl := c.ports[client.ID].Load()
+	cl := c.portOf(client.ID)
 	c.mustRead(client, "x") // Let the client find the leader first.
 	var took []time.Duration
 	for i := range writes {
@@ -69,7 +69,7 @@ const maxProbeClients = 4
 // before the leader, so only its last call counts for a write.
 func (c *Services) probeSpeed(prober *clients.Client, suspect int) {
 	for id := range c.ports {
-		if cl := c.ports[id].Load(); cl != nil && cl.operation.Load() != "" && !cl.isCutOff.Load() {
+		if cl := c.portOf(id); cl != nil && cl.operation.Load() != "" && !cl.isCutOff.Load() {
 			operation := cl.operations.Load()
 			hasEnded := func() bool { return cl.operation.Load() == "" || cl.operations.Load() > operation }
 			c.TimeRecovery(fmt.Sprintf("client %d got an answer to %v", id, cl.operation.Load()), nil, 0, func() {
@@ -84,7 +84,7 @@ func (c *Services) probeSpeed(prober *clients.Client, suspect int) {
 	}
 	c.Step()
 
-	cl := c.ports[prober.ID].Load()
+	cl := c.portOf(prober.ID)
 	remove := func(absent []int) bool {
 		c.Crash(absent...)
 		return true

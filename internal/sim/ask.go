@@ -44,8 +44,7 @@ func (s *Sim) abandonCalls() {
 
 // unansweredCalls returns the pending calls that may never return because of a crash, the oldest first.
 func (s *Sim) unansweredCalls() (calls []*pendingCall) {
-	for key := range s.calls.Range {
-		c := key.(*pendingCall)
+	for c := range s.calls.Range {
 		if c.instance.IsDown() && slices.Contains(mayStayUnanswered, c.name) {
 			calls = append(calls, c)
 		}
@@ -65,8 +64,7 @@ func (s *Sim) awaitAnswers() {
 
 // isAnswerOwed reports whether a running instance has a call from before the given time that a crash would excuse.
 func (s *Sim) isAnswerOwed(before time.Duration) bool {
-	for key := range s.calls.Range {
-		c := key.(*pendingCall)
+	for c := range s.calls.Range {
 		if c.since < before && !c.instance.IsDown() && slices.Contains(mayStayUnanswered, c.name) {
 			return true
 		}

@@ -77,7 +77,7 @@ func (c *pendingCall) run(f func()) {
 	s := in.sim
 	node := in.Node
 	hooks.EnterReplica(node)
-	s.calls.Store(c, nil)
+	s.calls.Store(c, struct{}{})
 	defer s.calls.Delete(c)
 
 	// If f neither returns nor panics, it has called runtime.Goexit.
@@ -103,8 +103,7 @@ func (c *pendingCall) run(f func()) {
 
 // overdueCall returns the oldest call that should have returned, or nil.
 func (s *Sim) overdueCall() (oldest *pendingCall) {
-	for key := range s.calls.Range {
-		c := key.(*pendingCall)
+	for c := range s.calls.Range {
 		if c.instance.IsDown() && c.name != "Kill" { // A crash ends all other calls.
 			continue
 		}

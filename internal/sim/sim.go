@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/syncmap"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -148,8 +148,8 @@ type Sim struct {
 	observer *rules.Observer
 	net      *labrpc.Network
 	nodes    []*node
-	places   sync.Map // method name → where its code is
-	calls    sync.Map // *pendingCall → nil
+	places   syncmap.Map[string, string] // method name → where its code is
+	calls    syncmap.Map[*pendingCall, struct{}]
 
 	lifecycle   lifecycle
 	stalls      stalls
@@ -182,6 +182,9 @@ func New(config Config, system Hooks) *Sim {
 		system:   system,
 		timing:   config.Implementation.Timing.WithDefaults(),
 		observer: rules.Observe(checks),
+		places:   syncmap.New[string, string](),
+		calls:    syncmap.New[*pendingCall, struct{}](),
+		stalls:   stalls{active: syncmap.New[stall, chan struct{}]()},
 		evidence: evidence{guarantees: map[string]int{}},
 		changes:  changes{made: make([]atomic.Bool, len(config.Changes))},
 	}
@@ -237,7 +240,7 @@ func (s *Sim) reader() func(m *trace.Message, content any) {
 				m.Place = place
 			}
 		} else if place, ok := s.places.Load(m.Method); ok {
-			m.Place = place.(string)
+			m.Place = place
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/syncmap"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -24,8 +25,8 @@ import (
 // random source would make it depend on the order in which goroutines run.
 type stalls struct {
 	sim    *Sim
-	mode   atomic.Pointer[stallMode] // nil if no lock is delayed
-	active sync.Map                  // stall → chan struct{}, which is closed when the stall ends
+	mode   atomic.Pointer[stallMode]         // nil if no lock is delayed
+	active syncmap.Map[stall, chan struct{}] // a channel is closed when its stall ends
 
 	hasFrozen atomic.Bool   // len(frozen) > 0, for readers that do not hold mu
 	mu        sync.Mutex    // guards frozen
@@ -215,8 +216,7 @@ func (s *stalls) wait(at stall, random uint64, mode *stallMode) {
 		mode.countFault()
 	}
 
-	value, isStarted := s.active.LoadOrStore(at, make(chan struct{}))
-	ended := value.(chan struct{})
+	ended, isStarted := s.active.LoadOrStore(at, make(chan struct{}))
 	if !isStarted {
 		s.startTimer(at, random, mode, ended)
 	}
