@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -78,9 +79,7 @@ func configAfter(changes string, most int) (c config) {
 			break
 		}
 		c.Number++
-		var kind string
-		var n, group int
-		fmt.Sscan(line, &kind, &n, &group)
+		kind, n, group := parseChange(line)
 		switch kind {
 		case "join":
 			c.Groups = append(c.Groups, n)
@@ -93,6 +92,16 @@ func configAfter(changes string, most int) (c config) {
 		c.balance()
 	}
 	return c
+}
+
+// parseChange parses a line that a controller has written. Only a move has a second number.
+func parseChange(line string) (kind string, first, second int) {
+	words := strings.Fields(line)
+	first, _ = strconv.Atoi(words[1])
+	if len(words) > 2 {
+		second, _ = strconv.Atoi(words[2])
+	}
+	return words[0], first, second
 }
 
 // readChanges returns the operation that reads the changes, of a new client. Its user counts its Number up.

@@ -75,6 +75,17 @@ func hintOf(text string) hint {
 // hintOfMethod returns what a name such as Raft.RequestVote says. The name of the receiver counts only if that of
 // the method says nothing.
 func hintOfMethod(method string) hint {
+	if h, ok := methodHints.Load(method); ok {
+		return h.(hint)
+	}
+	h := parseMethod(method)
+	methodHints.Store(method, h)
+	return h
+}
+
+var methodHints sync.Map // by name
+
+func parseMethod(method string) hint {
 	receiver, name, _ := strings.Cut(method, ".")
 	if h := hintOf(name); h.known {
 		return h

@@ -91,17 +91,21 @@ func (test Test) Run(t *testing.T, suite scenario.Suite) {
 // Run tests an implementation with one suite.
 func Run(t *testing.T, impl raftiface.Implementation, suite scenario.Suite) {
 	t.Helper()
-	Test{System: scenario.Raft(impl)}.Run(t, suite)
+	Test{System: onOneThread(scenario.Raft(impl))}.Run(t, suite)
 }
 
 // RunService tests the example service with one suite for whole services.
 func RunService(t *testing.T, service serviceiface.Service, suite scenario.Suite) {
 	t.Helper()
-	system := scenario.Service(service)
-	if !project.HasRaceDetector() {
-		system = singleThreaded{system}
+	Test{System: onOneThread(scenario.Service(service))}.Run(t, suite)
+}
+
+// onOneThread makes a system [singleThreaded], except under the race detector, which benefits from parallelism.
+func onOneThread(system scenario.System) scenario.System {
+	if project.HasRaceDetector() {
+		return system
 	}
-	Test{System: system}.Run(t, suite)
+	return singleThreaded{system}
 }
 
 // A singleThreaded system has GOMAXPROCS=1 during each run, like workers that share the seeds of a scenario. A run

@@ -110,7 +110,7 @@ func TestEnding(t *testing.T) {
 			c.Sleep(2 * time.Second)
 		})
 	}
-	gotest.Run(t, impl, scenario.Suite{Name: "ending", Scenarios: []scenario.Scenario{
+	gotest.Test{System: scenario.Raft(impl)}.Run(t, scenario.Suite{Name: "ending", Scenarios: []scenario.Scenario{
 		newScenario("Before", func(c *cluster.Cluster) { c.Commit(3) }),
 		ends("Panics", panics),
 		newScenario("PanicsLater", func(c *cluster.Cluster) {
