@@ -8,3 +8,10 @@ require (
 	go.yaml.in/yaml/v3 v3.0.5
 	golang.org/x/sys v0.47.0
 )
+
+// These two packages have nothing to run on the reference Raft, so go test ./suites/... should not have to compile the
+// simulated machine for them. They can be imported and tested by name, as .ci/run does; only wildcards skip them.
+ignore (
+	./suites/programtest
+	./suites/storage
+)

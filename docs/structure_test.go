@@ -37,7 +37,8 @@ func TestImportsFollowTheLayers(t *testing.T) {
 			layers[folder], _ = strconv.Atoi(m[1])
 		}
 	}
-	list, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").Output()
+	list, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`,
+		module+"...", module+"suites/programtest", module+"suites/storage").Output()
 	require.NoError(t, err)
 	for line := range strings.Lines(string(list)) {
 		fields := strings.Fields(line)
@@ -97,7 +98,7 @@ func TestOnlyProgramTestsCompileTheMachines(t *testing.T) {
 
 // TestFirstCommandCompilesLittle guards go test ./suites/..., which newcomers run with an empty build cache.
 func TestFirstCommandCompilesLittle(t *testing.T) {
-	slowToCompile := regexp.MustCompile(`^(net|net/http|crypto/x509|go/types)$|testify|^go\.yaml\.in/`)
+	slowToCompile := regexp.MustCompile(`^(net|net/http|crypto/x509|go/types|runtime/cgo)$|/machine$|testify|^go\.yaml\.in/`)
 	command := exec.Command("go", "list", "-deps", "-test", "-f", `{{.ImportPath}}: {{join .Imports " "}}`,
 		module+"suites/...")
 	command.Env = append(command.Environ(), "GOOS=linux")

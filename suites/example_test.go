@@ -3,6 +3,7 @@ package suites_test
 import (
 	"testing"
 
+	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/suites"
@@ -34,6 +35,7 @@ var t *testing.T
 
 // TestExamples runs the examples, which go test would only compile.
 func TestExamples(test *testing.T) {
+	testenv.Slow(test, "repeats two suites")
 	test.Run("Run", func(test *testing.T) { t = test; ExampleRun() })
 	test.Run("Configurations", func(test *testing.T) { t = test; ExampleRun_configurations() })
 }

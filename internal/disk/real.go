@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"archive/tar"
 	"errors"
 	"io"
 	"maps"
@@ -57,37 +56,20 @@ func (f *File) writeTo(path string) error {
 	return errors.Join(err, truncateErr, closeErr)
 }
 
-// Archive writes what a process sees as a tar file.
-func (d *Disk) Archive(w io.Writer) error {
-	archive := tar.NewWriter(w)
-	paths := map[*File]string{}
+// Target returns the target of a symbolic link, or "" for any other file.
+func (f *File) Target() string { return f.target }
+
+// CopyTo writes the content that a process sees, with zeros for holes.
+func (f *File) CopyTo(w io.Writer) error {
 	zeros := make([]byte, PageSize)
-	for at, f := range d.All() {
-		h := &tar.Header{Name: at, Mode: 0o644, Size: f.length}
-		switch {
-		case f.IsDir():
-			h.Typeflag = tar.TypeDir
-			h.Mode = 0o755
-		case f.target != "":
-			h.Typeflag = tar.TypeSymlink
-			h.Linkname = f.target
-		case paths[f] != "":
-			h.Typeflag = tar.TypeLink
-			h.Linkname = paths[f]
-			h.Size = 0
+	for offset := int64(0); offset < f.length; offset += PageSize {
+		page := f.cached[offset/PageSize]
+		if page == nil {
+			page = zeros
 		}
-		paths[f] = at
-		err := archive.WriteHeader(h)
-		for offset := int64(0); err == nil && offset < h.Size; offset += PageSize {
-			page := f.cached[offset/PageSize]
-			if page == nil {
-				page = zeros
-			}
-			_, err = archive.Write(page[:min(PageSize, h.Size-offset)])
-		}
-		if err != nil {
+		if _, err := w.Write(page[:min(PageSize, f.length-offset)]); err != nil {
 			return err
 		}
 	}
-	return archive.Close()
+	return nil
 }

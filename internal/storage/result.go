@@ -58,7 +58,7 @@ func (r *run) archive() ([]byte, error) {
 
 	var b bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed) // The level is valid.
-	writeErr := before.model.Archive(w)
+	writeErr := writeTar(w, before.model)
 	closeErr := w.Close()
 	return b.Bytes(), errors.Join(writeErr, closeErr)
 }
