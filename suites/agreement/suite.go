@@ -196,8 +196,9 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LongAbsence",
-			Claim: "Four of nine replicas are unavailable for over a minute, and the old leader has many uncommitted " +
-				"commands. All four catch up when they return, and the old leader can be elected again.",
+			Claim: "Four of nine replicas are unavailable for over a minute, including an old leader with many " +
+				"uncommitted commands. All four catch up when they return, and the old leader can be elected " +
+				"again.",
 			Paper:    "§5.3",
 			Replicas: 9,
 			Run:      longAbsence,

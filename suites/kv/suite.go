@@ -142,8 +142,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "WaitingForSnapshot",
-			Claim: "A client gets an answer even if its entry is overwritten, " +
-				"or if the server only receives that entry in a snapshot.",
+			Claim: "A server loses leadership while a client waits for it. The client still gets an answer, " +
+				"whether its command is overwritten or comes back to that server in a snapshot.",
 			Paper:        "§7, §8",
 			Replicas:     3,
 			MaxRaftState: maxState,

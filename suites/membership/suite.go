@@ -98,8 +98,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "CandidateUnknown",
-			Claim: "A member that was disconnected while others joined votes for a candidate that it does " +
-				"not know yet.",
+			Claim: "A member is disconnected while new members join. When it returns, it votes for one of them, " +
+				"although that candidate is not yet in its configuration.",
 			Paper:    "thesis §4.1",
 			Replicas: 5, Members: 3,
 			Needs: single,
@@ -142,8 +142,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "BehindSnapshot",
-			Claim: "A replica that stored a membership change which was never committed adopts the configuration of " +
-				"the snapshot it receives.",
+			Claim: "A replica has an uncommitted membership change in its log. When it receives a snapshot, it " +
+				"adopts the snapshot's configuration instead.",
 			Paper:    "§6, §7",
 			Replicas: 5, Members: 3,
 			Needs:         raftiface.Features{Membership: true, Snapshots: true},
@@ -212,8 +212,9 @@ var Suite = scenario.Suite{
 			Run:   electedByBoth,
 		},
 		{
-			Name:     "CommitBefore",
-			Claim:    "Committing earlier entries does not end a joint configuration. Its own entry must be committed.",
+			Name: "CommitBefore",
+			Claim: "The cluster leaves a joint configuration only after the C(old,new) entry is committed. " +
+				"Committing earlier entries is not enough.",
 			Paper:    "§6",
 			Replicas: 6, Members: 3,
 			Needs: joint,

@@ -114,8 +114,9 @@ var Suite = scenario.Suite{
 			Service:  twoControllers,
 		},
 		{
-			Name:     "LostController",
-			Claim:    "Another controller finishes the change of a controller that is cut off.",
+			Name: "LostController",
+			Claim: "If a controller is cut off during a configuration change, another controller finishes that " +
+				"change.",
 			Paper:    lab,
 			Replicas: 3,
 			Groups:   3,

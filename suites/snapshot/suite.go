@@ -67,8 +67,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "InstallUnreliableCrash",
-			Claim: "After a crash during which the others compacted their logs, " +
-				"a replica catches up even if the network drops messages.",
+			Claim: "A replica is down while the others compact their logs. After its restart, it catches up even " +
+				"if the network drops messages.",
 			Paper:         "§7, Figure 13",
 			Replicas:      3,
 			Needs:         snapshots,

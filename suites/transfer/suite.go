@@ -44,7 +44,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "BehindSnapshot",
-			Claim:         "A replica that needs a snapshot to catch up becomes leader after it has caught up.",
+			Claim:         "If the target of a transfer needs a snapshot, it catches up and then becomes leader.",
 			Paper:         "§7; thesis §3.10",
 			Replicas:      3,
 			Needs:         raftiface.Features{LeaderTransfer: true, Snapshots: true},
@@ -78,8 +78,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "FarBehind",
-			Claim: "A replica that needs a snapshot and hundreds of further entries starts no election before it has " +
-				"all of them.",
+			Claim: "If the target of a transfer needs a snapshot and hundreds of further entries, it receives them " +
+				"all before it starts its election.",
 			Paper:         "§7; thesis §3.10",
 			Replicas:      3,
 			Needs:         raftiface.Features{LeaderTransfer: true, Snapshots: true},
