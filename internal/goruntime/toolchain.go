@@ -100,7 +100,7 @@ func versionNote(goVersion string) string {
 	if slices.Contains(tested, version.Lang(name)) {
 		return ""
 	}
-	return fmt.Sprintf("raftcheck is tested with %s. With %s, a seed may not repeat",
+	return fmt.Sprintf("raftcheck is tested with %s. With %s, a seed may not reproduce",
 		strings.Join(tested, " and "), goVersion)
 }
 

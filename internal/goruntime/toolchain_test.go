@@ -64,6 +64,6 @@ func TestUntestedVersionGetsNote(t *testing.T) {
 		require.Empty(t, versionNote(known), known)
 	}
 	for _, unknown := range []string{"go1.28rc1", "go1.28.3", "devel go1.28-abcdef"} {
-		require.Contains(t, versionNote(unknown), "With "+unknown+", a seed may not repeat")
+		require.Contains(t, versionNote(unknown), "With "+unknown+", a seed may not reproduce")
 	}
 }

@@ -119,7 +119,7 @@ type finding struct {
 	what     string // equal for the same bug
 	values   string // lines with what differs
 	stack    string // of a panic
-	isRandom bool   // replicas differ without a snapshot, so the finding may not repeat
+	isRandom bool   // replicas differ without a snapshot, so the finding may not reproduce
 }
 
 func found(format string, args ...any) *finding { return &finding{what: fmt.Sprintf(format, args...)} }

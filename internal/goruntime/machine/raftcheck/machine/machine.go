@@ -122,7 +122,7 @@ func reportLoops() {
 	for ; reportedLoops < len(runtime.MachineLoops) && runtime.MachineLoops[reportedLoops] != 0; reportedLoops++ {
 		function := runtime.FuncForPC(runtime.MachineLoops[reportedLoops]).Name()
 		devices.ReportLimit(protocol.Preempted, function+" ran for seconds without waiting, "+
-			"so raftcheck paused it. Such a run is slow, and may not repeat")
+			"so raftcheck paused it. Such a run is slow, and may not reproduce")
 	}
 }
 
