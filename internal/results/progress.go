@@ -168,6 +168,10 @@ func (p *Progress) String() string {
 	if p.Total > 0 {
 		text = fmt.Sprintf("%d of %s; %s", len(p.ended), plural(p.Total, "scenario"), text)
 	}
+	// Lines from another process come without activities, but they show which failure has no final result yet.
+	if len(p.found) > 0 && p.activities == nil {
+		return fmt.Sprintf("%s; replaying and shrinking %s, seed %d", text, p.found[0].Name(), p.found[0].Seed)
+	}
 	if len(p.running) > 0 {
 		text += "; running " + p.running[0].Scenario
 		if a, ok := p.activities[p.running[0].Scenario]; ok {

@@ -64,3 +64,14 @@ func TestActivityExplainsFurtherRuns(t *testing.T) {
 	second := Activity{Seed: 1, IsSecondRun: true}
 	require.Equal(t, "seed 1, rerun to check determinism, at 0.0s of virtual time", second.String())
 }
+
+func TestProgressOfAnotherProcessShowsTheAnalysis(t *testing.T) {
+	var file bytes.Buffer
+	describe := follow(&file, &Progress{})
+	const failed = `{"suite":"s","scenario":"B","seed":2,"failure":{}}`
+	file.WriteString(`{"started":{"scenario":"s/A"}}` + "\n" + `{"found":` + failed + "}\n")
+	require.Equal(t, "1 run, 1 failed; replaying and shrinking s/B, seed 2", describe())
+
+	file.WriteString(`{"run":` + failed + "}\n")
+	require.Equal(t, "1 run, 1 failed; running s/A", describe())
+}
