@@ -20,9 +20,11 @@ import (
 type Progress struct {
 	// Total is the number of scenarios, or 0 if it is not known.
 	Total int
-	// Announcements, if not nil, gets the first failure in full, and a line for each further signature, so that users
-	// need not wait for the end.
+	// Announcements, if not nil, gets the first failure, and a line for each further signature, so that users need
+	// not wait for the end.
 	Announcements io.Writer
+	// HasSummary means that [Results.Print] will show the failures in full, so the first one is announced briefly.
+	HasSummary bool
 
 	dir string // of runs.jsonl, if the lines come from there and so have relative paths
 
@@ -145,7 +147,10 @@ func (p *Progress) announce(run Run) {
 	}
 	switch {
 	case len(p.signatures) > 1:
-	case p.Total == 1 && len(p.found) == 0: // Nothing delays the summary, which would repeat the details.
+	case p.HasSummary:
+		for _, line := range firstN(linesOf(run.Failure.What), 1) {
+			writeFact(&text, line)
+		}
 		writeField(&text, "report:", run.Report)
 		writeField(&text, "replay:", run.Replay)
 	default:
@@ -187,7 +192,8 @@ func ShowProgress(dir string, stderr io.Writer) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	stopShowing := terminal.ShowProgress(stderr, follow(f, &Progress{Announcements: stderr, dir: dir}))
+	progress := &Progress{Announcements: stderr, HasSummary: true, dir: dir}
+	stopShowing := terminal.ShowProgress(stderr, follow(f, progress))
 	return func() {
 		stopShowing()
 		f.Close()

@@ -53,7 +53,7 @@ func TestFailureCountsWhileItIsAnalyzed(t *testing.T) {
 
 func TestSingleScenarioShowsEvidenceBeforeTheAnalysis(t *testing.T) {
 	var news strings.Builder
-	p := &Progress{Announcements: &news, Total: 1}
+	p := &Progress{Announcements: &news, Total: 1, HasSummary: true}
 	p.Add(Line{Found: &Run{Failure: &rules.Failure{What: []string{"the evidence"}}}})
 	require.Contains(t, news.String(), "the evidence")
 }
@@ -74,4 +74,18 @@ func TestProgressOfAnotherProcessShowsTheAnalysis(t *testing.T) {
 
 	file.WriteString(`{"run":` + failed + "}\n")
 	require.Equal(t, "1 run, 1 failed; running s/A", describe())
+}
+
+func TestAnnouncementLeavesTheDetailsToTheSummary(t *testing.T) {
+	var news strings.Builder
+	p := &Progress{Announcements: &news, HasSummary: true}
+	failure := &rules.Failure{What: []string{"the observation\nits details"}, Causes: []string{"a cause"}}
+	p.Add(Line{Found: &Run{
+		Suite: "s", Scenario: "A", Seed: 1, Signature: "Exit", Failure: failure, Report: "/report.md", Replay: "again",
+	}})
+	require.Equal(t, `failed: s/A, seed 1: Exit
+     the observation
+   report: /report.md
+   replay: again
+`, news.String())
 }

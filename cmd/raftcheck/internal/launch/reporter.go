@@ -38,6 +38,7 @@ type reporter struct {
 func newReporter(target Target, stdout io.Writer) *reporter {
 	r := &reporter{target: target, stdout: stdout, cutoff: newCutoff(target.FailingTime)}
 	r.progress.Announcements = r
+	r.progress.HasSummary = true
 	return r
 }
 
