@@ -28,7 +28,7 @@ type reporter struct {
 	cutoff   cutoff
 	verbose  bool
 
-	hasNamedLogs atomic.Bool // Without -v, only the first run that keeps its logs gets a line.
+	hasNamedLogs atomic.Bool // Without -v, only the first run of a single scenario gets a line about its logs.
 
 	mu     sync.Mutex
 	stdout io.Writer
@@ -51,7 +51,7 @@ func (r *reporter) Report(line results.Line, _ string) {
 		r.cutoff.arm()
 	case run.Failure == nil && run.Report != "":
 		isFirst := !r.hasNamedLogs.Swap(true)
-		if isFirst || r.verbose {
+		if isFirst && r.progress.Total == 1 || r.verbose {
 			terminal.Println(r, "logs: "+filepath.Dir(run.Report))
 		}
 	}
