@@ -86,6 +86,7 @@ func TestBrokenRuleReachesLaterJobs(t *testing.T) {
 	jobs, r := drive(t, d, later, nil)
 	require.Equal(t, "One Vote", jobs[0].Ignore)
 	require.Equal(t, "[D] 1 [-ignore=One Vote]", r.Runs[0].Replay)
+	require.Equal(t, []rules.Property{rules.OneVote}, r.Runs[0].AlreadyViolated)
 
 	jobs, _ = drive(t, newDriver(t, Plan{First: 1}, raftiface.Implementation{}), later, nil)
 	require.Empty(t, jobs[0].Ignore)

@@ -30,6 +30,7 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 	r.ReplayDir = ""
 	r.CanDebug = false
 	r.Divergence = ""
+	r.AlreadyViolated = s.alreadyViolated
 	r.IsOnlySeed = s.Scenario.Seed != nil
 	r.IsRegression = s.regression != nil
 	r.Replay = s.command([]string{s.id}, r.Seed, r.Seed)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/saved"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -32,10 +33,12 @@ type task struct {
 	budget  time.Duration // the real time for all seeds, or 0 if their number is given
 	exits   atomic.Int64  // the number of seeds that ended their process
 
-	passesNeeded int // see [results.Activity.PassesNeeded]
+	alreadyViolated []rules.Property // see [results.Run.AlreadyViolated]
+	passesNeeded    int              // see [results.Activity.PassesNeeded]
 }
 
 func (d *Driver) newTask(t Task) *task {
+	violated := d.policy.brokenRules()
 	return &task{
 		Case:     worker.Case{Implementation: d.impl, Suite: t.Suite, Scenario: t.Scenario},
 		Driver:   d,
@@ -43,8 +46,10 @@ func (d *Driver) newTask(t Task) *task {
 		test:     t.Test,
 		workers:  t.Workers,
 		reporter: t.Reporter,
-		options:  d.plan.Ignoring(d.policy.brokenRules()...),
+		options:  d.plan.Ignoring(violated...),
 		began:    time.Now(),
+
+		alreadyViolated: violated,
 	}
 }
 

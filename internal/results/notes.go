@@ -41,7 +41,7 @@ func (r *Results) AllNotes() (texts []string) {
 // rankedNotes returns all notes, most important first. Within a priority, excused runs and missed target states follow
 // the other notes about runs, because the verdict line counts them anyway.
 func (r *Results) rankedNotes() []Note {
-	notes := slices.Concat(r.unreadableNote(), r.Notes, r.ignoredNote(), r.hintNotes(),
+	notes := slices.Concat(r.unreadableNote(), r.Notes, r.ignoredNotes(), r.hintNotes(),
 		r.notReachedNote(), r.excuseNotes(), r.fewSeedsNote(), r.rareLinesNote(), r.programNotes())
 	slices.SortStableFunc(notes, func(a, b Note) int { return cmp.Compare(b.Priority, a.Priority) })
 	return notes
@@ -116,20 +116,29 @@ func (r *Results) programNotes() (notes []Note) {
 	return notes
 }
 
-// ignoredNote lists the protocol invariants that were turned off on purpose ([Run.Ignored]), if there are any. The
-// "unfinished part" in its text is a lab that does not persist its state yet.
-func (r *Results) ignoredNote() []Note {
+// ignoredNotes lists the protocol invariants that were turned off on purpose ([Run.Ignored]). Only the driver's
+// decision needs a reason: users know their own flags, and a lab has a note about its unfinished part.
+func (r *Results) ignoredNotes() (notes []Note) {
 	runs := r.countIgnored()
-	var ignored []string
+	var requested, violated []string
 	for _, rule := range slices.Sorted(maps.Keys(runs)) {
-		ignored = append(ignored, fmt.Sprintf("%s (%s)", rule, plural(runs[rule], "run")))
+		text := fmt.Sprintf("%s (%s)", rule, plural(runs[rule], "run"))
+		if slices.ContainsFunc(r.Runs, func(run Run) bool { return slices.Contains(run.AlreadyViolated, rule) }) {
+			violated = append(violated, text)
+		} else {
+			requested = append(requested, text)
+		}
 	}
-	if ignored == nil {
-		return nil
+
+	const prefix = "messages were not checked for "
+	if requested != nil {
+		notes = append(notes, Note{Text: prefix + strings.Join(requested, ", ")})
 	}
-	brief := "messages were not checked for " + strings.Join(ignored, ", ")
-	const why = ". An invariant is ignored on request, for an unfinished part, or after it has failed three scenarios"
-	return []Note{{Text: brief + why, brief: brief}}
+	if violated != nil {
+		const why = ", which earlier scenarios had already violated, so that these runs could find other bugs"
+		notes = append(notes, Note{Text: prefix + strings.Join(violated, ", ") + why})
+	}
+	return notes
 }
 
 // unreadableNote lists the kinds of messages that raftcheck could not decode, if there are any. For each protocol

@@ -303,7 +303,7 @@ func TestSummary(t *testing.T) {
 		"2. Commit Liveness, in 1 scenario: ",
 		"not finished: B, seeds 1 to 2\n", "\nfailed: 2 of 5 scenarios passed, 1 skipped (missing: ReadIndex)\n",
 		"Note: Decode returned an error (1 run)\n",
-		"Note: messages were not checked for One Vote (1 run). An invariant is ignored on request",
+		"Note: messages were not checked for One Vote (1 run)\n",
 		"Note: raftcheck may miss bugs, because it cannot decode Raft.Vote{Epoch int}.",
 	} {
 		require.Contains(t, text.String(), want)
@@ -324,4 +324,16 @@ func TestNoteSaysIfDeterminismWasNotChecked(t *testing.T) {
 	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, ReproducedSyscalls: 9}), unchecked)
 	require.NotContains(t, summary(once, rules.ProgramEvidence{IsCommand: true, DivergedSeeds: 1}), unchecked)
 	require.NotContains(t, summary(rules.ProgramEvidence{}), unchecked)
+}
+
+func TestIgnoredRuleHasOnlyItsOwnReason(t *testing.T) {
+	r := written(t, Line{Run: &Run{
+		Ignored:         []rules.Property{rules.OneVote, rules.PersistBeforeReply},
+		AlreadyViolated: []rules.Property{rules.PersistBeforeReply},
+	}})
+	require.Subset(t, r.AllNotes(), []string{
+		"messages were not checked for One Vote (1 run)",
+		"messages were not checked for Persist Before Reply (1 run), " +
+			"which earlier scenarios had already violated, so that these runs could find other bugs",
+	})
 }

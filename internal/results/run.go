@@ -89,6 +89,8 @@ type Run struct {
 	// be decoded. Ignored lists those that the user or the driver turned off on purpose.
 	IncompleteRules []rules.Property `json:"rules_off,omitempty"`
 	Ignored         []rules.Property `json:"ignored,omitempty"`
+	// AlreadyViolated is the part of Ignored that the driver turned off because earlier scenarios had violated it.
+	AlreadyViolated []rules.Property `json:"already_violated,omitempty"`
 	// CheckedCounts is the number of messages that each invariant in IncompleteRules did check.
 	CheckedCounts map[rules.Property]int `json:"rules_saw,omitempty"`
 	// Operations is the number of client operations that were checked for linearizability. They form Histories, one
