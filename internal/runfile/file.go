@@ -37,6 +37,8 @@ type File struct {
 	Moment         *Moment        `json:"moment,omitempty"`
 	// IsProgram means that the replicas are whole servers.
 	IsProgram bool `json:"is_program,omitempty"`
+	// IsService means that they are the servers of a key-value service.
+	IsService bool `json:"is_service,omitempty"`
 	// ReplayDir is the directory that Replay named when it was written, or "" if it names none.
 	ReplayDir string `json:"replay_dir,omitempty"`
 	// Messages is nil if no message was sent.

@@ -87,6 +87,7 @@ func (e Execution) runFile() *runfile.File {
 	f.Paper = e.Scenario.Paper
 	f.Seed = r.Seed
 	f.Replicas = r.Replicas
+	f.IsService = e.Scenario.Service != nil
 	f.Numbers = runfile.Numbers{
 		Virtual: r.Virtual, Wall: r.Wall, Messages: r.Messages, Bytes: r.Bytes, Commits: r.Commits,
 		Operations: r.Operations, Leaked: r.Leaked, Events: r.Events, Trace: r.Trace,

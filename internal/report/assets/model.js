@@ -28,6 +28,9 @@ raftcheck.model = (() => {
   // marked are the kinds of events that the rail of a replica shows.
   const marked = ["boot", "halt", "start", "apply", "snapshot", "install"];
 
+  // nodeNoun returns the report's word for a node.
+  const nodeNoun = (run) => (run.is_program || run.is_service ? "server" : "replica");
+
   function build(run) {
     // When the run is over, every replica is killed. What follows tells nothing.
     const invalid = run.messages?.invalid;
@@ -40,6 +43,7 @@ raftcheck.model = (() => {
       run,
       events,
       replicas: run.replicas,
+      noun: nodeNoun(run),
       faults: ofKind("fault").map(({ t, text, skip, needed }) => ({ t, text, skip, needed })),
       delay: ofKind("stall").find((e) => e.needed),
       flights: flights(events),
@@ -47,7 +51,7 @@ raftcheck.model = (() => {
     };
     const groups = new Map((run.groups || []).flatMap((replicas, g) => replicas.map((i) => [i, g])));
     model.group = (i) => groups.get(i); // undefined if the run has only one
-    model.name = (i) => `replica ${i}` + (groups.has(i) ? ` of group ${groups.get(i)}` : "");
+    model.name = (i) => `${model.noun} ${i}` + (groups.has(i) ? ` of group ${groups.get(i)}` : "");
     model.end = Math.max(1e-3, run.numbers.virtual_ns / ns, model.faults.at(-1)?.t ?? 0, (run.moment?.at ?? 0) / ns);
     model.showsRoles = events.some((e) => e.kind === "state" || e.raft);
     model.roles = raftcheck.state.roles(model);
@@ -241,13 +245,13 @@ raftcheck.model = (() => {
   };
 
   // describeFlight says in lines what became of a message.
-  function describeFlight(flight) {
+  function describeFlight(flight, noun) {
     const kind = flight.kind ?? flight.method;
     const delivery = {
       deliver: `arrived at ${seconds(flight.t1)}, ${span(flight.t1 - flight.t0)} later`,
       lost: "lost in transit",
       cut: `dropped by a partition at ${seconds(flight.t1)}`,
-      down: `found replica ${flight.to} down at ${seconds(flight.t1)}`,
+      down: `found ${noun} ${flight.to} down at ${seconds(flight.t1)}`,
       held: `held back since ${seconds(flight.t1)}`,
       open: "still in flight at the end",
     }[flight.how];
@@ -271,5 +275,5 @@ raftcheck.model = (() => {
     return low;
   }
 
-  return { build, describeFlight, upTo };
+  return { build, nodeNoun, describeFlight, upTo };
 })();

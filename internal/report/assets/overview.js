@@ -18,7 +18,7 @@ raftcheck.overview = (() => {
     const { top, bottom } = layout.chart;
     const labels = (scene.names = []);
     const down = model.roles.flat().filter(({ role }) => role === "down");
-    bands(scene, down, top, colours.hatch, "replica down");
+    bands(scene, down, top, colours.hatch, `${model.noun} down`);
     bands(scene, model.cuts.flat(), top + row, colours.warn, "partition");
     const answered = model.operations.filter((op) => op.outcome === "done");
     const power = (op) => Math.log10(Math.max(1e-4, op.t1 - op.t0));

@@ -37,7 +37,7 @@ raftcheck.panel = (() => {
   function wordsOf(model, { t, lane, who, text, operation, event }, flight) {
     if (flight || operation) return raftcheck.pick.words({ flight, operation }, model);
     const isOfReplica = event ? event.from >= 0 : lane >= 0;
-    return { title: `${isOfReplica ? "replica " : ""}${who} ${text}`, lines: [`at ${seconds(t)}`] };
+    return { title: `${isOfReplica ? model.noun + " " : ""}${who} ${text}`, lines: [`at ${seconds(t)}`] };
   }
 
   // events returns the list of the events around a time. A click on one calls select.

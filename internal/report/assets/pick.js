@@ -38,11 +38,11 @@ raftcheck.pick = (() => {
     if (flight) {
       return {
         title: `${model.name(flight.from)} → ${flight.to}: ${flight.name}`,
-        lines: raftcheck.model.describeFlight(flight),
+        lines: raftcheck.model.describeFlight(flight, model.noun),
         content: flight.content,
       };
     }
-    if (operation) return { title: `#${operation.id} ${operation.input}`, lines: operationLines(operation) };
+    if (operation) return { title: `#${operation.id} ${operation.input}`, lines: operationLines(operation, model) };
     if (role) {
       const name = raftcheck.state.roleName(model, role.role);
       const term = role.role === "down" ? "; its last term was" : " in term";
@@ -75,8 +75,8 @@ raftcheck.pick = (() => {
     return { title: `${model.name(item.replica)} ${verb} ${mark.text || ""}`.trim(), lines: [`at ${seconds(mark.t)}`] };
   }
 
-  function operationLines(op) {
-    const lines = [`client ${op.client}` + (op.replica >= 0 ? ` at replica ${op.replica}` : "")];
+  function operationLines(op, model) {
+    const lines = [`client ${op.client}` + (op.replica >= 0 ? ` at ${model.noun} ${op.replica}` : "")];
     if (op.outcome === "done")
       lines.push(`${op.answer}`, `from ${seconds(op.t0)} to ${seconds(op.t1)}, ${span(op.t1 - op.t0)}`);
     if (op.outcome === "unknown") lines.push(`called at ${seconds(op.t0)}; it may have taken effect`);

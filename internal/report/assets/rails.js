@@ -185,7 +185,7 @@ raftcheck.rails = (() => {
     const mark = scene.model.delay;
     const lane = mark && (layout.lanes[mark.from] ?? (mark.from < 0 && layout.lanes.findLast(Boolean)));
     if (!lane) return;
-    const label = `${mark.from < 0 ? "an unknown replica" : "a goroutine"} ${mark.text}`;
+    const label = `${mark.from < 0 ? `an unknown ${scene.model.noun}` : "a goroutine"} ${mark.text}`;
     const [x0, x1] = [x((mark.since ?? 0) / raftcheck.format.ns), x(mark.t)];
     if (x1 < layout.gutter || x0 > scene.width) return;
     ctx.font = font(11, 700);
@@ -342,7 +342,7 @@ raftcheck.rails = (() => {
     layout.lanes.forEach((lane, i) => {
       ctx.fillStyle = colours.ink;
       ctx.font = font(13, 600);
-      text(ctx, `replica ${i}`, 10, lane.top + layout.rail.cut + layout.rail.role / 2 + 1, 90);
+      text(ctx, `${scene.model.noun} ${i}`, 10, lane.top + layout.rail.cut + layout.rail.role / 2 + 1, 90);
       ctx.fillStyle = colours.muted;
       ctx.font = font(10);
       if (layout.rail.log > 0) text(ctx, "log", 10, lane.bottom - 6, 70);

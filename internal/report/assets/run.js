@@ -152,11 +152,12 @@ raftcheck.run = (() => {
       const replicaChips = run.groups
         ? run.groups.map((group, i) => toggle(shown.replicas, group, `group ${i}`))
         : [...shown.replicas].map((i) => toggle(shown.replicas, [i], String(i)));
+      const nodes = { replica: "Replicas", server: "Servers" }[model.noun];
       const kindChips = kinds.map(([kind, label]) => toggle(shown.kinds, [kind], label));
       return el(
         "div",
         { class: "bar filters" },
-        chips("Replicas shown", "Replicas", replicaChips),
+        chips(`${nodes} shown`, nodes, replicaChips),
         chips("Event types shown", "Show", kindChips),
       );
     }

@@ -8,7 +8,7 @@ raftcheck.timeline = (() => {
   // selection and its step.
   function make(model, view, shown, selected) {
     const { run } = model;
-    const size = `${plural(model.replicas, "replica")}, ${plural(run.events.length, "event")}`;
+    const size = `${plural(model.replicas, model.noun)}, ${plural(run.events.length, "event")}`;
     const canvas = el("canvas", {
       tabindex: "0",
       role: "application",

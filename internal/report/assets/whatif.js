@@ -44,8 +44,8 @@ raftcheck.whatif = (() => {
     const isUp = model.roles[replica].some(({ t0, t1, role }) => t0 <= t && t < t1 && role !== "down");
     const crashes = isUp ? ["", " before its next save", " after its next save"] : [];
     return [
-      [`Restart replica ${replica}`, change("restart")],
-      ...crashes.map((when) => [`Crash replica ${replica}${when}`, change("crash", when)]),
+      [`Restart ${model.noun} ${replica}`, change("restart")],
+      ...crashes.map((when) => [`Crash ${model.noun} ${replica}${when}`, change("crash", when)]),
     ];
   }
 
@@ -61,7 +61,7 @@ raftcheck.whatif = (() => {
   }
 
   // describe says an event in plain words.
-  function describe(e) {
+  function describe(e, noun) {
     const what = e.short || e.text;
     const does = {
       send: `sends "${what}" to ${e.to}`,
@@ -73,10 +73,10 @@ raftcheck.whatif = (() => {
       snapshot: "takes a snapshot",
       install: "installs a snapshot",
     }[e.kind];
-    if (does) return `replica ${e.from} ${does}`;
+    if (does) return `${noun} ${e.from} ${does}`;
     if (e.datagram) {
       const fate = { deliver: "arrives", held: "is held" }[e.kind] || "is lost";
-      return `"${what}" from replica ${e.from} to ${e.to} ${fate}`;
+      return `"${what}" from ${noun} ${e.from} to ${e.to} ${fate}`;
     }
     return e.kind === "link" ? `the link ${e.from} → ${e.to} is ${what}` : `the next ${e.kind} is "${what}"`;
   }
@@ -87,7 +87,7 @@ raftcheck.whatif = (() => {
     const [a, b] = runs.map((run) => run.events.filter((e) => e.at > from && isComparable(e, run) && matches(e)));
     const key = (e) => e && [e.at, e.kind, e.from, e.to, e.datagram, e.text].join();
     const text = (e, other, run) => {
-      if (e) return `${describe(e)} at ${seconds(e.at / ns)}`;
+      if (e) return `${describe(e, raftcheck.model.nodeNoun(run))} at ${seconds(e.at / ns)}`;
       const end = run.numbers.virtual_ns;
       return `the run ${other.at > end ? "had ended" : "has none before it ends"} at ${seconds(end / ns)}`;
     };
@@ -154,7 +154,7 @@ raftcheck.whatif = (() => {
         value: changes.join("; "),
         onchange: () => show(split(field.value)),
       });
-      const invitation = "What if? Click a message, a fault or a replica in the timeline.";
+      const invitation = `What if? Click a message, a fault or a ${raftcheck.model.nodeNoun(run)} in the timeline.`;
       const title = el("h2", {}, changes.length ? "Running…" : invitation);
       const undo = (change) => button(`Undo ${change}`, () => show(changes.filter((other) => other !== change)));
       const actions = el("p", { class: "offers" }, changes.map(undo));

@@ -360,3 +360,15 @@ func TestSmooth(t *testing.T) {
 	require.Positive(t, part)
 	require.Less(t, part, 3*messages/10, "an arrow with its head has three lines")
 }
+
+func TestProgramsAndServicesHaveServers(t *testing.T) {
+	for _, isProgram := range []bool{true, false} {
+		f := staleRead(t)
+		f.IsProgram = isProgram
+		f.IsService = !isProgram
+		b := open(t, f)
+		b.openRun(0)
+		require.Contains(t, get[string](b, `document.querySelector(".states").innerText`), "server 0")
+		require.Contains(t, get[string](b, `document.querySelector(".filters").textContent`), "Servers")
+	}
+}

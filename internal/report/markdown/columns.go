@@ -32,9 +32,10 @@ const (
 	contradictedMark = '◆' // the messages that it contradicts
 )
 
-const legend = `→n: sent to replica n; ←n: received from replica n; cut, lost, held, down: not delivered.
+// legendFormat takes the word for a node.
+const legendFormat = `→n: sent to %[1]s n; ←n: received from %[1]s n; cut, lost, held, down: not delivered.
 waited: raftcheck injected a delay at this line, as a busy machine might.
-│: the replica is running; "…": printed by the replica or sent to a client.
+│: the %[1]s is running; "…": printed by the %[1]s or sent to a client.
 T4: term 4; 7/2: entry 7 of term 2; +3: three entries; c9: commit index 9.
 ▶: the first invalid message; ◆: messages that contradict it.
 `
@@ -74,7 +75,7 @@ func columns(f *runfile.File) string {
 			omitted++
 		}
 	}
-	return b.String() + "\n" + legend
+	return b.String() + "\n" + fmt.Sprintf(legendFormat, nodeNoun(f))
 }
 
 // marksOf returns the marks of events, by their positions.

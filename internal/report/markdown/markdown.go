@@ -45,7 +45,7 @@ func Report(f *runfile.File, more ...Section) string {
 		fmt.Fprintf(&b, "## Last store calls and syscalls\n\n%s", block(lastCalls(f)))
 	} else {
 		heading := "Replicas"
-		if f.IsProgram {
+		if f.IsProgram || f.IsService {
 			heading = "Servers"
 		}
 		fmt.Fprintf(&b, "## %s\n\n%s\n## Messages before and after\n\n%s", heading, replicaTable(f), block(columns(f)))
@@ -125,7 +125,7 @@ func block(text string) string {
 
 // nodeNoun returns the report's word for a node.
 func nodeNoun(f *runfile.File) string {
-	if f.IsProgram {
+	if f.IsProgram || f.IsService {
 		return "server"
 	}
 	return "replica"

@@ -66,7 +66,7 @@ func TestMessages(t *testing.T) {
        0.009000  │                         "voted for 2"             │
        0.010000  │                         →0 down: Raft.Vote        │
 
-`+legend, columns(twoVotes()))
+`+fmt.Sprintf(legendFormat, "replica"), columns(twoVotes()))
 }
 
 func TestOvertakenMessageSaysWhenItWasSent(t *testing.T) {
@@ -99,7 +99,7 @@ func TestDistantMessages(t *testing.T) {
 func TestMessagesAroundTheMoment(t *testing.T) {
 	f := twoVotes()
 	f.Messages = nil
-	require.NotContains(t, strings.TrimSuffix(columns(f), legend), "▶")
+	require.NotContains(t, strings.TrimSuffix(columns(f), fmt.Sprintf(legendFormat, "replica")), "▶")
 	for i := range 100 {
 		f.Events = append(f.Events, own(20+i, trace.Applied, 0, "late"))
 	}
