@@ -16,9 +16,12 @@ type Anomaly string
 const (
 	// StaleRead is a read of a value that had been replaced before the read began.
 	StaleRead Anomaly = "stale read"
-	// LostWrite is an acknowledged write that an operation misses, and that no later operation sees. The older state
-	// stays until the last read, or another write builds on it.
+	// LostWrite is an acknowledged write that an operation misses, and that no later operation sees. Another write
+	// builds on the older state, or that state stays until the last read at every server that was used for the key.
 	LostWrite Anomaly = "lost write"
+	// StaleOrLost is an acknowledged write that all later reads miss, although another server may still have it. The
+	// history does not show whether the write is lost, or the reads came from a copy that was behind.
+	StaleOrLost Anomaly = "stale read or lost write"
 	// DuplicateWrite is a write that took effect twice. For an append, the value itself shows this. For a put, reads
 	// must show its value before and after another write, which took effect while the put was in flight.
 	DuplicateWrite Anomaly = "duplicate write"
@@ -79,7 +82,9 @@ func wrongResult(read *Operation, known, all History) *Contradiction {
 	if !isClearAnyTime || len(anyTime.bases) != len(o.bases) { // Another write may have brought the state back.
 		again, lasts = nil, false
 	}
-	lasts = lasts || read.hasWritten() || o.hasAppendAfter(first)
+	isBuiltOn := read.hasWritten() || o.hasAppendAfter(first) ||
+		again != nil && (again.hasWritten() || again.seen() != o.state)
+	lasts = lasts || isBuiltOn
 	switch {
 	case isGone && shownBy != nil && (base.Outcome != Done || base.Return >= first.Call):
 		// A write that is in flight may be sent again. Without further evidence, that fits as well as the other names.
@@ -88,11 +93,26 @@ func wrongResult(read *Operation, known, all History) *Contradiction {
 		}
 	case isGone && lasts && first.hasWritten():
 		claim = fmt.Sprintf("%s had taken effect, but %s, and no later operation saw the write", first.label(), answer)
+		if !isBuiltOn && !all.readsEachServerAfter(first, append(later, *read)) {
+			return StaleOrLost.of(claim, base, first, read, again).about(first)
+		}
 		return LostWrite.of(claim, base, first, read, again).about(first)
 	case !read.hasWritten() && isLegal(known.withCallAtStart(read)):
 		return StaleRead.of(claim, base, first, read).about(first)
 	}
 	return newContradiction(claim, base, shownBy, first, read).about(first)
+}
+
+// readsEachServerAfter reports whether every server that has answered an operation is known to have answered one
+// of the reads that began after the write.
+func (h History) readsEachServerAfter(write *Operation, reads History) bool {
+	wasRead := map[int]bool{}
+	for _, op := range reads {
+		if op.Replica >= 0 && op.Call > write.Return {
+			wasRead[op.Replica] = true
+		}
+	}
+	return !slices.ContainsFunc(h, func(op Operation) bool { return op.Outcome == Done && !wasRead[op.Replica] })
 }
 
 // of returns a contradiction that is classified as this anomaly.

@@ -90,6 +90,29 @@ func TestAnomalies(t *testing.T) {
 	}
 }
 
+func TestReadsFromAnotherServerDoNotProveALostWrite(t *testing.T) {
+	const unknownServer = -1
+	for text, want := range map[string]Anomaly{
+		"put a; put b; get a; get a":               StaleOrLost,
+		"put a; put b; get a; get a; get b":        StaleRead,
+		"put a; put b; cas a c":                    LostWrite,
+		"put a; put b; get a; cas a c":             LostWrite,
+		"put a; append b; get a; append c; get ac": LostWrite,
+	} {
+		for _, server := range []int{1, unknownServer} {
+			h := script(text)
+			for i := 2; i < len(h); i++ {
+				h[i].Replica = server
+			}
+			require.Equal(t, want, Check(h, DefaultTime).Contradiction.Anomaly, text)
+		}
+	}
+
+	h := script("put a; put b; get a; get a")
+	h[2].Replica = 1
+	require.Equal(t, LostWrite, Check(h, DefaultTime).Contradiction.Anomaly, "both servers have missed the write")
+}
+
 // inject executes a history again in the order of its IDs, with one anomaly.
 func (g generator) inject(h History, anomaly Anomaly) {
 	slices.SortFunc(h, func(a, b Operation) int { return cmp.Compare(a.ID, b.ID) })
@@ -193,10 +216,11 @@ func hasAnomaly(anomaly Anomaly, read Operation, known, h History) bool {
 // A name agrees with its definition, and with the anomaly that was injected. A write that is lost or repeated may
 // look like a weaker anomaly.
 func TestAnomaliesAgainstTheirDefinitions(t *testing.T) {
+	injectable := []Anomaly{StaleRead, LostWrite, DuplicateWrite, UnwrittenValue}
 	mayLookLike := map[Anomaly][]Anomaly{
-		StaleRead: {StaleRead}, UnwrittenValue: {UnwrittenValue}, LostWrite: {LostWrite, StaleRead},
-		DuplicateWrite: {DuplicateWrite, LostWrite, StaleRead},
-		"":             {StaleRead, LostWrite, DuplicateWrite, UnwrittenValue},
+		StaleRead: {StaleRead}, UnwrittenValue: {UnwrittenValue}, LostWrite: {LostWrite, StaleOrLost, StaleRead},
+		DuplicateWrite: {DuplicateWrite, LostWrite, StaleOrLost, StaleRead},
+		"":             {StaleRead, LostWrite, DuplicateWrite, UnwrittenValue, StaleOrLost},
 	}
 	counts := map[[2]Anomaly]int{}
 	for seed := range uint64(10_000) {
@@ -207,7 +231,7 @@ func TestAnomaliesAgainstTheirDefinitions(t *testing.T) {
 		if r.IntN(3) == 0 {
 			g.alphabet = alphabets[r.IntN(len(alphabets))]
 		}
-		h, injected := g.history(5+r.IntN(5)), mayLookLike[""][seed%4]
+		h, injected := g.history(5+r.IntN(5)), injectable[seed%4]
 		g.inject(h, injected)
 		if seed%5 == 0 {
 			g.change(h)
@@ -228,7 +252,7 @@ func TestAnomaliesAgainstTheirDefinitions(t *testing.T) {
 		}
 		require.True(t, slices.ContainsFunc(c.Operations, isProof), "seed %d: %v\n%v", seed, c, h)
 	}
-	for _, anomaly := range mayLookLike[""] {
+	for _, anomaly := range injectable {
 		t.Logf("injected %s: %d have that name, %d none", anomaly, counts[[2]Anomaly{anomaly, anomaly}],
 			counts[[2]Anomaly{anomaly, ""}])
 		require.Greater(t, counts[[2]Anomaly{anomaly, anomaly}], 50, anomaly)

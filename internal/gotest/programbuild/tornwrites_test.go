@@ -132,7 +132,7 @@ func TestTornRecords(t *testing.T) {
 	t.Run("the server appends after them", func(t *testing.T) {
 		for seed := uint64(1); seed <= 5; seed++ {
 			r := runScenario(t, withEnv("KEEP=1"), "PowerLosses", seed)
-			requireFailure(t, r, rules.Linearizability, "^stale read.*on server .*torn write")
+			requireFailure(t, r, rules.Linearizability, "^stale read: .*on server .*torn write")
 			require.NotRegexp(t, `replica \d`, r.Failure.String())
 		}
 	})

@@ -49,7 +49,7 @@ func mayBeStaleRead(r *rules.Result) bool {
 		return false
 	}
 	anomaly := r.Check.Contradiction.Anomaly
-	if anomaly == checker.LostWrite {
+	if anomaly == checker.LostWrite || anomaly == checker.StaleOrLost {
 		return r.Failure.Property == rules.Linearizability && r.Replicas > 1
 	}
 	return anomaly == checker.StaleRead

@@ -39,4 +39,8 @@ func TestLostWriteMayBeStaleRead(t *testing.T) {
 
 	r.Replicas = 1
 	require.False(t, mayBeStaleRead(r), "a single server has no follower")
+
+	r.Replicas = 3
+	r.Check.Contradiction.Anomaly = checker.StaleOrLost
+	require.True(t, mayBeStaleRead(r))
 }
