@@ -84,7 +84,7 @@ func TestHandlerThatReturnsAnError(t *testing.T) {
 	}
 }
 
-// TestErrorReplyIsDuplicated checks that the first copy of a reply decides, also if it has an
+// TestErrorReplyIsDuplicated checks that the first copy of a reply decides, even if it has an
 // error.
 func TestErrorReplyIsDuplicated(t *testing.T) {
 	config := Config{Conditions: Conditions{Delay: time.Millisecond, Duplicate: 1}}

@@ -200,7 +200,7 @@ func (h *taskHeap) Pop() any {
 // places remembers at which nanosecond within a millisecond the latest events ran, so that
 // the next events use others.
 //
-// Go chooses the order of events at one instant, so a run repeats only if events that affect
+// Go chooses the order of events at one instant, so a run is reproducible only if events that affect
 // each other are at different instants. It is not enough that messages arrive at different
 // nanoseconds. A replica that handles a message usually sets a timer that fires a whole
 // number of milliseconds later, and another message could arrive at that instant. If every

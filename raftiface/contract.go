@@ -23,7 +23,7 @@ type Raft interface {
 	// read them in one critical section.
 	//
 	// If a replica saves its state later than it changes it, GetState must return
-	// the saved term. The replica must also not deliver an entry that was committed
+	// the saved term. The replica also must not deliver an entry that was committed
 	// in a later term before that term is saved.
 	GetState() (term int, isLeader bool)
 

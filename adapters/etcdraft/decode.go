@@ -227,7 +227,7 @@ func (d decoder) readSnapshot(at *raftpb.SnapshotMetadata) error {
 	return nil
 }
 
-// readEntry reports the change of members in an entry, if it has one.
+// readEntry reports the membership change in an entry, if it has one.
 func (d decoder) readEntry(e *raftpb.Entry) error {
 	switch e.GetType() {
 	case raftpb.EntryNormal:

@@ -20,7 +20,7 @@ import (
 type disk struct {
 	persister raftiface.Persister
 	// writing has an element during a change. It is a lock made from a channel, because virtual
-	// time stands still while a goroutine waits for a mutex.
+	// time is paused while a goroutine waits for a mutex.
 	writing chan struct{}
 	buffer  []byte // for encoding, guarded by writing
 

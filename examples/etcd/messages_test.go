@@ -15,7 +15,7 @@ func TestMessages(t *testing.T) {
 	programtest.Run(t, p)
 }
 
-// TestNoSyncs passes only if a rule for messages finds that etcd answers without a sync. No fault is needed.
+// TestNoSyncs passes only if a protocol invariant finds that etcd answers without a sync. No fault is needed.
 func TestNoSyncs(t *testing.T) {
 	p, safe := etcd(), etcd()
 	p.Decode, p.Sizes = etcdraft.Decode, []int{3}

@@ -26,7 +26,7 @@ compaction-batch-limit: 10
 watch-progress-notify-interval: 500000000
 `
 
-// withPromises adds watches, maintenance and changes of members.
+// withPromises adds watches, maintenance and membership changes.
 func withPromises(p programiface.Program) programiface.Program {
 	p.Args = func(programiface.Node) []string { return []string{"--config-file", "etcd.yml"} }
 	p.Files = func(n programiface.Node) map[string]string {

@@ -190,7 +190,7 @@ func (s *Server) apply(m raftiface.ApplyMsg) {
 		delete(s.waiting, m.CommandIndex)
 	}
 	if limit := s.env.MaxRaftState; limit >= 0 && s.env.Persister.RaftStateSize() > limit {
-		snapshot, err := json.Marshal(s.state) // which sorts the keys, so that runs repeat
+		snapshot, err := json.Marshal(s.state) // which sorts the keys, so that runs are deterministic
 		if err != nil {
 			panic(err)
 		}

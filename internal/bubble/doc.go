@@ -21,7 +21,7 @@
 //	watchdog.go                the limits on real time and memory
 //	goroutines.go, frame.go    parsing goroutine dumps and classifying their frames
 //	diagnose.go                why virtual time has stopped
-//	locks.go                   who holds a mutex, and who waits for it
+//	locks.go                   the holders and waiters of mutexes
 //	lockdelay.go               the hook that delays goroutines before they lock
 //	exact.go                   seeds, garbage collection, panics and exits under the patched runtime
 //	output.go, assignments.go  capturing what the implementation prints and assigns

@@ -15,7 +15,7 @@ import (
 const timeout = time.Second
 
 // quiet returns a watchdog for a run that has made no progress for some time. In that time, the
-// process used the given processor time.
+// process used the given CPU time.
 func quiet(bubble int, lasted, processor time.Duration) *watchdog {
 	w := newWatchdog(Limits{Timeout: timeout, Memory: 1 << 20}, func() Progress { return Progress{} },
 		func() int { return bubble })
@@ -25,7 +25,7 @@ func quiet(bubble int, lasted, processor time.Duration) *watchdog {
 	return w
 }
 
-// TestStuckIsNotStarved checks that a run is stuck if it had processor time, or if none of its
+// TestStuckIsNotStarved checks that a run is stuck if it had CPU time, or if none of its
 // goroutines can run.
 func TestStuckIsNotStarved(t *testing.T) {
 	own := allGoroutines()[0].bubble
@@ -68,7 +68,7 @@ func TestEventsAreProgress(t *testing.T) {
 	}
 }
 
-// TestCrawlingRunIsAbandoned checks the limit for the processor time of a run.
+// TestCrawlingRunIsAbandoned checks the limit on the CPU time of a run.
 func TestCrawlingRunIsAbandoned(t *testing.T) {
 	w := quiet(0, 0, 0)
 	w.progress = func() Progress { return Progress{Now: w.last.Now + time.Second, Events: 9, Printed: 7 << 20} }

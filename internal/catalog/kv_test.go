@@ -121,7 +121,7 @@ func TestWritesMustSucceedWithoutFaults(t *testing.T) {
 	require.Empty(t, r.NotReached)
 }
 
-// TestScheduleWithoutOperations runs what shrinking leaves of a failure at the start. The repaired service must pass.
+// TestScheduleWithoutOperations runs what shrinking leaves of a failure at the start. The fixed service must pass.
 func TestScheduleWithoutOperations(t *testing.T) {
 	service := example.Service()
 	sc := schedule.Schedule{System: schedule.Service, Seed: 1, Replicas: 3}.Scenario()

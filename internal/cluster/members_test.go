@@ -168,7 +168,7 @@ func TestChangeAfterRefusal(t *testing.T) {
 }
 
 // A scenario repeats a refused request until its timeout. The explanation of that failure looks at the time since the
-// last fault or repair, so the refusals must not count as either.
+// last fault or healing, so the refusals must not count as either.
 func TestRefusedRequestIsNotAFault(t *testing.T) {
 	r := Run(t, configFor(raft.Full()), 0, func(c *Cluster) {
 		c.Commit(c.Size())

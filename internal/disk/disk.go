@@ -173,7 +173,7 @@ func (d *Disk) create(at string, f *File, by Caller) (*File, error) {
 	return f, nil
 }
 
-// Link records a further name of a file.
+// Link records another name of a file.
 func (d *Disk) Link(f *File, at string, by Caller) error {
 	return d.add(Op{Kind: Link, Path: f.Path(), To: path.Clean(at)}, f, at, by)
 }

@@ -96,7 +96,7 @@ func (s *task) reportEarly(ctx context.Context, r run) {
 
 	shown := r.Answer
 	if s.Scenario.Service != nil && r.Failure.Property == rules.Linearizability {
-		shown = s.withContents(ctx, shown) // Only the messages show what became of a service's operations.
+		shown = s.withContents(ctx, shown) // Only the messages show what happened to a service's operations.
 	}
 	_ = s.saveFiles(&r, s.alone(shown)) // The final report writes the same files, and reports an error.
 	s.reporter.Report(results.Line{Found: &r.Run}, "")

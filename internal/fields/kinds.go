@@ -110,7 +110,7 @@ func KindOf(method string) raftiface.MessageKind {
 }
 
 // IsInPaper reports whether a kind of message is in Figure 2 or 13. Only such a message shows its sender's term,
-// because a pre-vote may carry a term that nobody has entered.
+// because a pre-vote may carry a term that no replica has entered.
 func IsInPaper(kind raftiface.MessageKind) bool {
 	return kind != raftiface.MessageOther && kind != raftiface.MessagePreVote && kind != raftiface.MessagePreVoteReply
 }

@@ -271,7 +271,7 @@ func repeat(t *testing.T) string {
 // patchVar is the environment variable with the key of the patch that TestPatched runs.
 const patchVar = "RAFTCHECK_PATCH"
 
-// run runs scenarios on a patched Raft in a process of its own. It also returns the processor time.
+// run runs scenarios on a patched Raft in a process of its own. It also returns the CPU time.
 func run(
 	t *testing.T, binary string, p *patch, scenarios string, seed, seeds int, flags ...string,
 ) (*results.Results, time.Duration) {

@@ -86,7 +86,7 @@ func searchAll(t *testing.T, bugs []*patch) {
 }
 
 // search runs the random scenarios in turn, each time with a third of their usual seeds. It returns the first failure,
-// or "", and the processor time until then.
+// or "", and the CPU time until then.
 func search(t *testing.T, binary string, p *patch) (how string, spent time.Duration) {
 	for turn := 0; ; turn++ {
 		for _, sc := range randomScenarios(p) {

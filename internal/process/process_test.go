@@ -55,7 +55,7 @@ var parts = map[string]func(){
 			fmt.Println("still there")
 		}
 	},
-	// writer has a temporary directory and a leaf, and writes for ever.
+	// writer has a temporary directory and a leaf, and writes forever.
 	"writer": func() {
 		ctx := InterruptContext(io.Discard)
 		temp, _ := NewTemp("writer-")

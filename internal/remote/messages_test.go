@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/payload"
 )
 
-// TestDecodersAreUsedAgain decodes messages of one type in any order. Some define a further type in an interface.
+// TestDecodersAreUsedAgain decodes messages of one type in any order. Some define another type in an interface.
 func TestDecodersAreUsedAgain(t *testing.T) {
 	type request struct {
 		Term    int

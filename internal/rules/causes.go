@@ -149,7 +149,7 @@ func (c *Checker) addLeadership(invalid *InvalidMessage, s sentMessage) {
 	}
 }
 
-// missingVotes describes the votes that a replica has received in a term if they are no quorum, or else returns "".
+// missingVotes describes the votes that a replica has received in a term if they are not a quorum, or else returns "".
 func (m *model) missingVotes(replica, term int) string {
 	r := m.replicas[replica]
 	voters := slices.Clone(r.votesFor[term])

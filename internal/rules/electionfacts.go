@@ -99,7 +99,7 @@ func (v *failureTrace) racedWithLaterTerm(replica, term int) bool {
 }
 
 // leadsTermOfHeartbeat detects [raftiface.FactLeadsTermOfHeartbeat]. A heartbeat raises the term of a candidate that is
-// about to win, which then leads a term for which nobody elected it.
+// about to win, which then leads a term for which it was not elected.
 func leadsTermOfHeartbeat(v *failureTrace) bool {
 	if m := v.invalidMessage(); m != nil {
 		return v.tookOverTerm(m.Event.From, m.Event.Message.Raft.Term, m.Event.To)

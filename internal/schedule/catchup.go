@@ -10,7 +10,7 @@ import (
 // is hit while it catches up. Syncs divide the installation into steps, and each round hits one sync later. The last
 // rounds hit the transfer instead.
 //
-// A second snapshot would repair what the first one has destroyed. So with odd seeds the clients pause, and the leader
+// A second snapshot would restore what the first one has destroyed. So with odd seeds the clients pause, and the leader
 // dies with the victim. The next leader then believes what the victim says about its log.
 func (g *generator) catchUp() Schedule {
 	const rounds = 8
@@ -65,7 +65,7 @@ func (g *generator) catchUp() Schedule {
 	return g.endAt(at)
 }
 
-// writeMissedKeys writes so many keys that an unavailable server needs a snapshot.
+// writeMissedKeys writes enough keys that an unavailable server needs a snapshot.
 func (g *generator) writeMissedKeys(at Moment) {
 	const minKeys, maxKeys = 120, 179
 	g.add(at, Action{Do: Load, Count: g.intIn(minKeys, maxKeys), For: g.scaled(20 * time.Second)})

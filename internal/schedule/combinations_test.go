@@ -91,7 +91,7 @@ func TestRoundWithOmittedFault(t *testing.T) {
 	}
 }
 
-// The traffic of a schedule's own clients is no sign of an aged cluster.
+// The traffic of a schedule's own clients is not a sign of an aged cluster.
 func TestOperationsDuringSpeedProbe(t *testing.T) {
 	const begin, end = Moment(3 * time.Second), Moment(5 * time.Second)
 	speed := []sim.Guarantee{sim.Speed}

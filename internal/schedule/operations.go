@@ -15,7 +15,7 @@ import (
 // These parts of a schedule are what the users and the operators of a program do.
 
 // withWorkload chooses how the clients behave, and when the administrator acts. A busy client can hide a bug: a watch
-// may repair a state, and a write may flush a buffer. So some seeds are quiet.
+// may fix a state, and a write may flush a buffer. So some seeds are quiet.
 func (s Schedule) withWorkload(p programiface.Program, scenario string) Schedule {
 	// The suffix selects the random stream, so changing it would change the schedule of every seed.
 	r := rand.New(rand.NewPCG(s.Seed, streamOf(scenario+" habits")))

@@ -172,7 +172,7 @@ func (s *Sim) measure(leader, follower int, w Workload, pause time.Duration) (m 
 		w.Submit(leader, burstWrites)
 		m.burst, ok = w.Write(leader)
 	}
-	s.Sleep(PollInterval) // The follower may be told of the last commit.
+	s.Sleep(PollInterval) // The follower may learn about the last commit.
 	m.busyTime = s.Now() - m.at
 	m.messages, m.bytes = meter.take()
 

@@ -22,7 +22,7 @@ const (
 func (r trial) run(t *testing.T) (failure *finding) {
 	var isLate atomic.Bool
 	defer time.AfterFunc(realDowntime, func() { isLate.Store(true) }).Stop()
-	// Package synctest panics if goroutines remain. They do no harm, because their time stands still.
+	// Package synctest panics if goroutines remain. They do no harm, because their time is paused.
 	defer func() { _ = recover() }()
 	synctest.Test(t, func(*testing.T) {
 		deadline, result := time.NewTimer(timeout), make(chan *finding, 1)
@@ -50,7 +50,7 @@ func sleepUnless(isLate *atomic.Bool) {
 	}
 }
 
-// checkAndClose sends one result, also if a machine panics.
+// checkAndClose sends one result, even if a machine panics.
 func (r trial) checkAndClose(result chan<- *finding, beDown func()) {
 	var machines []Machine
 	failure := found("the state machine exits its goroutine, for example by calling t.Fatal")

@@ -193,7 +193,7 @@ func (s *appending) Save(change State) error {
 // undoing writes over its file. A second file has the old content until that is done.
 type undoing struct {
 	base
-	err error // of an earlier call; then the files are in a state that only a restart repairs
+	err error // of an earlier call; then the files are in a state that only a restart fixes
 }
 
 func openUndoing(dir, bug string) (Store, error) {

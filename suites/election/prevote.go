@@ -14,8 +14,8 @@ import (
 
 // The rounds in votes.go make a candidate by cutting or holding its links until it times out. With pre-votes, such a
 // replica never becomes a candidate. So the rounds in this file hold all messages, and deliver them step by step. A
-// pre-vote binds nobody, so one voter can nominate several candidates for a term while their real requests wait. And no
-// term advances meanwhile, because all other pre-votes wait, too.
+// pre-vote isn't binding, so one voter can nominate several candidates for a term while their real requests wait.
+// And no term advances meanwhile, because all other pre-votes wait, too.
 //
 // A round never assumes that a step has had the intended effect. The protocol invariants catch a wrong vote or leader,
 // and the voteTracker decides whether the target state was reached.

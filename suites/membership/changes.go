@@ -54,14 +54,14 @@ func toOneAndBack(c *cluster.Cluster) {
 }
 
 // removeQuietly removes a replica. If the leader accepts the change and stays leader, it
-// must commit the change without a further command.
+// must commit the change without another command.
 func removeQuietly(c *cluster.Cluster, replica int) {
 	changeQuietly(c, c.CheckOneLeader(), c.Members().Without(replica))
 	c.Remove(replica)
 }
 
 // changeQuietly requests a change. If the leader accepts it and stays leader, it must
-// complete the change without a further command.
+// complete the change without another command.
 func changeQuietly(c *cluster.Cluster, leader int, to raftiface.Membership) (accepted bool) {
 	accepted = c.AskChange(leader, to)
 	if accepted {

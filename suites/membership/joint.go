@@ -216,7 +216,7 @@ func leaderDies(c *cluster.Cluster) {
 	c.Require(reached, "no leader accepted the change before its crash")
 }
 
-// checkLeft checks that the cluster leaves a joint configuration without a further
+// checkLeft checks that the cluster leaves a joint configuration without another
 // request.
 func checkLeft(c *cluster.Cluster) {
 	c.CommitOnMembers()

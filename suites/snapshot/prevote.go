@@ -132,7 +132,7 @@ func stageOldInstallReply(c *cluster.Cluster) (reached bool) {
 	return elected
 }
 
-// leaveBehind crashes a replica, and commits so many commands that the others take snapshots. It returns the index of
+// leaveBehind crashes a replica, and commits enough commands that the others take snapshots. It returns the index of
 // the last command.
 func leaveBehind(c *cluster.Cluster, replica int) (index int) {
 	c.Crash(replica)

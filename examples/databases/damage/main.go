@@ -45,7 +45,7 @@ func sizeOf(path string) int64 {
 	return info.Size()
 }
 
-// onExt4 calls before on a new file system, takes its power, and then calls after.
+// onExt4 calls before on a new file system, simulates a power failure, and then calls after.
 func onExt4(dir string, before, after func(dir string)) {
 	image, mount := filepath.Join(dir, "image"), filepath.Join(dir, "mount")
 	must(os.Mkdir(mount, 0o700))

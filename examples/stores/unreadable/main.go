@@ -1,4 +1,4 @@
-// Command unreadable shows that etcd discards a snapshot for ever if one attempt to read it fails.
+// Command unreadable shows that etcd discards a snapshot forever if one attempt to read it fails.
 package main
 
 import (

@@ -29,7 +29,7 @@ var wrapperPackages = strings.Fields(`github.com/raftcheck/raftcheck/internal
 	golang.org/x/sys modernc.org/libc archive bufio bytes compress context crypto database encoding fmt internal io iter
 	log maps os path reflect runtime slices sort strings sync syscall testing text time`)
 
-// storagePackage is no wrapper although it is internal: its frames mark where a call of a store began, and its tests
+// storagePackage is not a wrapper although it is internal: its frames mark where a call of a store began, and its tests
 // contain stores.
 const storagePackage = "github.com/raftcheck/raftcheck/internal/storage"
 

@@ -300,7 +300,7 @@ func sysRtSigtimedwait(t *thread) result {
 	return t.blockInterruptibly(fromErrno(unix.EAGAIN))
 }
 
-// sysSignalfd handles signalfd(fd, mask, sigsetsize) and signalfd4. A signalfd shows the signals of whoever polls it,
+// sysSignalfd handles signalfd(fd, mask, sigsetsize) and signalfd4. A signalfd shows the signals of the polling thread,
 // so the supervisor cannot poll its own copy, and remembers the mask instead.
 func sysSignalfd(t *thread) result {
 	fd := t.execute()

@@ -390,7 +390,7 @@ func (d *lateDisk) Save(state, snapshot []byte) {
 	time.AfterFunc(500*time.Millisecond, func() { d.Persister.Save(state, snapshot) })
 }
 
-// TestMessages checks that a rule for messages fails before the bug has consequences.
+// TestMessages checks that a protocol invariant fails before the bug has consequences.
 func TestMessages(t *testing.T) { check(t, messages) }
 
 var messages = []bug{

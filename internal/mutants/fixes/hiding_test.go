@@ -37,7 +37,7 @@ func TestRaft(t *testing.T) {
 }
 `
 
-// TestHiddenBugs checks that an edit of the test is not taken for a fix.
+// TestHiddenBugs checks that an edit of the test is not mistaken for a fix.
 func TestHiddenBugs(t *testing.T) {
 	testenv.Long(t, "builds a test several times")
 	c := newCheckout(t, systems[0], build(t))

@@ -50,7 +50,7 @@ func shrinksInPlace(t *testing.T, f *failure) {
 	require.Less(t, len(faults), f.run.Faults)
 }
 
-// shrunkLineFails checks that the replay line of the shrunk run makes that run. Users check their repair with it.
+// shrunkLineFails checks that the replay line of the shrunk run makes that run. Users check their fix with it.
 func shrunkLineFails(t *testing.T, f *failure) {
 	shrunk := f.shrunk(t)
 	f.requireFailsAgain(t, shrunk.Replay, shrunk.Numbers.Trace)

@@ -53,7 +53,7 @@ type Status struct {
 	startsBeforeWipe int  // the number of instances that ran on earlier disks
 	isOld            bool // The server has the version [programiface.Program.UpgradeFrom].
 	isJoining        bool // see [programiface.Node.Joining]
-	mayExit          bool // The server may not be a member, so an exit is no failure.
+	mayExit          bool // The server may not be a member, so an exit is not a failure.
 	restartedOnExit  bool // see Stats
 
 	// These fields describe the latest process, and are reset at each start.

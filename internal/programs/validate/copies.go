@@ -11,7 +11,7 @@ import (
 )
 
 // checkRecentKeys reads back fresh keys that were written since the last probe. It cannot wait for the final reads,
-// because a later snapshot would repair a wrong copy. It samples a few evenly spaced keys of the loads, including the
+// because a later snapshot would fix a wrong copy. It samples a few evenly spaced keys of the loads, including the
 // first and the last.
 func (v *Validator) checkRecentKeys(client *workload.Client) {
 	const samples = 4

@@ -53,7 +53,7 @@ func (v *Validator) checkDurableRetries(client *workload.Client) {
 		}
 		v.awaitRecovery(client)
 
-		// A later snapshot would repair a copy that has executed a write twice.
+		// A later snapshot would fix a copy that has executed a write twice.
 		intact := v.cluster.IntactIDs()
 		for _, w := range writes {
 			if w.isAcknowledged { // Otherwise the forwarder may have given up before its peers were back.

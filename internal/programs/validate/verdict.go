@@ -124,7 +124,7 @@ func reclassified(f *rules.Failure, as rules.Property, reasons []string) *rules.
 }
 
 // reclassifyAbandoned turns the watchdog's report of a hang or of excessive memory use into [rules.ResourceLimit]. The
-// watchdog sees only raftcheck's own process, in which no server code runs, so its report is no evidence of a bug in
+// watchdog sees only raftcheck's own process, in which no server code runs, so its report is not evidence of a bug in
 // the servers. An abandoned run always has a failure.
 func (v *Validator) reclassifyAbandoned(r *rules.Result) {
 	f := r.Failure

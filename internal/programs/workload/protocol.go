@@ -14,7 +14,7 @@ import (
 )
 
 // The test and the client process exchange lines of JSON over a control socket. Many requests may be in progress at
-// once. Each gets one final reply with its ID, and a watch gets a further reply for each event before that.
+// once. Each gets one final reply with its ID, and a watch gets another reply for each event before that.
 
 // The values of request.Function, in addition to those of [clients.FunctionOf].
 const (

@@ -125,7 +125,7 @@ func TestFolds(t *testing.T) {
 	require.Zero(t, get[int](b, long))
 }
 
-// Operations that contradict each other are on the first screen with all replicas, also if seconds and other clients
+// Operations that contradict each other are on the first screen with all replicas, even if seconds and other clients
 // are between them.
 func TestOperationsFarApart(t *testing.T) {
 	f := busy(t)
@@ -241,7 +241,7 @@ func TestFailureWithoutEvents(t *testing.T) {
 	}
 }
 
-// The first screen has the fault and the delay that a failure needs, also if they are long before it.
+// The first screen has the fault and the delay that a failure needs, even if they are long before it.
 func TestNeededFaultAndDelay(t *testing.T) {
 	r := cluster.Run(t, sim.Config{Implementation: raft.Implementation(), Replicas: 3, Seed: 1,
 		Limits: bubble.Limits{Timeout: time.Minute, Memory: 4096}}, 0, func(c *cluster.Cluster) {

@@ -136,7 +136,7 @@ func TestExactFirstComeFirstServed(t *testing.T) {
 }
 
 // TestExactMutexHeldOutside has a goroutine outside of the bubble that holds a mutex in real time. Virtual time
-// stands still.
+// is paused.
 func TestExactMutexHeldOutside(t *testing.T) {
 	var m sync.Mutex
 	m.Lock()

@@ -109,7 +109,7 @@ func (m *module) read(pkg string) parsedPackage {
 	return p
 }
 
-// nameOf returns the name in the package clause of a package, also if only its stand-in exists.
+// nameOf returns the name in the package clause of a package, even if only its stand-in exists.
 func (m *module) nameOf(pkg string) string {
 	p := m.read(pkg)
 	if all := slices.Concat(p.students, p.labs); len(all) > 0 {

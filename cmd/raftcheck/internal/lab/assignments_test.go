@@ -119,7 +119,7 @@ func TestOmittedCodeHasNoReports(t *testing.T) {
 // A plantedBug adds a statement to the Raft in testdata/2024.
 type plantedBug struct {
 	name string
-	// before is the code before which the statement runs. when is a further condition, and then is further code.
+	// before is the code before which the statement runs. when is an extra condition, and then is extra code.
 	before, when, statement, then string
 	scenario                      string
 	fact                          string // follows the statement in the summary

@@ -33,7 +33,7 @@ func sandbox(writable string, readable ...string) []string {
 	return append(words, "--bind", writable, writable, "--setenv", "TMPDIR", writable, "--")
 }
 
-// A limit is what each process may use for a submission. Processor time does not depend on the load of the machine.
+// A limit is what each process may use for a submission. CPU time does not depend on the load of the machine.
 type limit struct {
 	memory    int           // in MiB
 	processor time.Duration // 0 means no limit

@@ -76,7 +76,7 @@ func needsQuoting(r rune) bool {
 }
 
 // run runs the command until it exits or the context ends, and then kills its process group. It returns an error
-// unless the command has finished by itself, because partial output must not be taken for an answer.
+// unless the command has finished by itself, because partial output must not be mistaken for an answer.
 func (c commandLine) run(ctx context.Context, v templateData) (response, error) {
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(ctx, shell, "-c", c.Command.expand(v))
