@@ -81,7 +81,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "Backup",
-			Claim: "Two leaders in turn are cut off with fifty uncommitted entries each. The logs converge " +
+			Claim: "Two successive leaders are cut off with fifty uncommitted entries each. The logs converge " +
 				"quickly afterwards.",
 			Paper:    "§5.3",
 			Replicas: 5,
@@ -99,8 +99,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "StaleTail",
-			Claim: "A disconnected leader with many uncommitted entries replaces them when it reconnects, " +
-				"and applies none of them.",
+			Claim: "A leader is cut off with many uncommitted entries. When it reconnects, the new leader " +
+				"overwrites them, and they are never applied.",
 			Paper:    "§5.3",
 			Replicas: 5,
 			Run:      staleTail,
@@ -140,8 +140,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "ReelectedLeader",
-			Claim: "A leader steps down and is elected again. " +
-				"Entries that a follower acknowledged in the earlier term do not count in the new term.",
+			Claim: "A leader steps down and is elected again. It does not assume that followers still have the " +
+				"entries that they acknowledged in its earlier term.",
 			Paper:    "§5.3, Figure 2",
 			Replicas: 5,
 			Volatile: true,

@@ -42,8 +42,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LongWithoutQuorum",
-			Claim: "After minutes without a quorum, " +
-				"replicas that reach each other again elect a leader as quickly as usual.",
+			Claim: "When replicas reconnect after minutes without a quorum, they elect a leader as quickly as " +
+				"usual.",
 			Paper:         "§5.2",
 			Replicas:      3,
 			ElectionsOnly: true,
@@ -77,8 +77,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "VotesMeetLaterTerm",
-			Claim: "A candidate that learns of a later term while it is being elected does not become leader " +
-				"of that term.",
+			Claim: "A candidate that learns of a later term while it collects votes does not become leader of " +
+				"that term.",
 			Paper:         "§5.1, §5.2",
 			Replicas:      3,
 			ElectionsOnly: true,
@@ -95,7 +95,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "EvenSplit",
-			Claim:    "Half of an even cluster is not a quorum: it neither elects a leader nor commits entries.",
+			Claim:    "When four replicas split into two pairs, neither pair can elect a leader or commit entries.",
 			Paper:    "§5.2",
 			Replicas: 4,
 			Volatile: true,

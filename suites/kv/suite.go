@@ -60,7 +60,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "Minority",
-			Claim:    "A minority executes nothing, and the waiting operations succeed after the network heals.",
+			Claim:    "Operations sent to a minority partition wait until the network heals, and then succeed.",
 			Paper:    lab,
 			Replicas: 5,
 			Service:  minority,
@@ -142,8 +142,9 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "WaitingForSnapshot",
-			Claim: "A server loses leadership while a client waits for it. The client still gets an answer, " +
-				"whether its command is overwritten or comes back to that server in a snapshot.",
+			Claim: "A server loses leadership while a client waits for it. The next leader either overwrites the " +
+				"client's command, or commits it and sends that server a snapshot. Either way, the client gets " +
+				"an answer.",
 			Paper:        "§7, §8",
 			Replicas:     3,
 			MaxRaftState: maxState,

@@ -61,9 +61,8 @@ var Suite = scenario.Suite{
 			Run:           busy,
 		},
 		{
-			Name: "StuckCandidate",
-			Claim: "A candidate that raised its term while it was cut off can rejoin the cluster, although " +
-				"its term was ahead of the leader's.",
+			Name:     "StuckCandidate",
+			Claim:    "A candidate that was cut off can rejoin, even if its term is now higher than the leader's.",
 			Paper:    "thesis §9.6, §6.2",
 			Replicas: 3,
 			Needs:    raftiface.Features{PreVote: true, CheckQuorum: true},

@@ -22,7 +22,7 @@ var Suite = scenario.Suite{
 	Scenarios: []scenario.Scenario{
 		{
 			Name: "OneByOne",
-			Claim: "A cluster of three grows to five members and shrinks to three different ones while " +
+			Claim: "A cluster of three grows to five members and shrinks to a different set of three while " +
 				"clients write.",
 			Paper:    "§6, thesis §4.1",
 			Replicas: 5, Members: 3,
@@ -72,16 +72,17 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LeaderIsNeeded",
-			Claim: "A leader stores its own removal, and steps down before replicating it. It can be elected again, " +
-				"but does not count itself toward the quorum.",
+			Claim: "A leader appends an entry that removes it from the cluster, and steps down before replicating " +
+				"it. It can be elected again, but does not count itself toward the quorum.",
 			Paper:    "thesis §4.2.2",
 			Replicas: 4, Members: 4,
 			Needs: single,
 			Run:   leaderIsNeeded,
 		},
 		{
-			Name:     "RemovalOnlyOnLeader",
-			Claim:    "If a leader restarts and only its own log contains its removal, it still starts an election.",
+			Name: "RemovalOnlyOnLeader",
+			Claim: "A leader restarts before its removal has reached any other replica. It still starts an " +
+				"election.",
 			Paper:    "§6, thesis §4.2.2",
 			Replicas: 3, Members: 1,
 			Needs: single,
@@ -115,8 +116,9 @@ var Suite = scenario.Suite{
 			Run:           comesBack,
 		},
 		{
-			Name:     "ComesBackEmpty",
-			Claim:    "A removed replica rejoins with an empty disk. What it acknowledged before does not count.",
+			Name: "ComesBackEmpty",
+			Claim: "A removed replica rejoins with an empty disk. The leader does not count its earlier " +
+				"acknowledgements.",
 			Paper:    "§6, thesis §4.1",
 			Replicas: 4, Members: 4,
 			Needs: single,
@@ -170,7 +172,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "CountedIsSaved",
-			Claim:    "A leader that counts itself as having stored a change still has that change after a crash.",
+			Claim:    "A leader saves a membership change before it counts itself towards that change's quorum.",
 			Paper:    "§6, Figure 2",
 			Replicas: 4, Members: 3,
 			Needs: single,
@@ -194,8 +196,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "BothMajorities",
-			Claim: "Committing a command in a joint configuration, or leaving that configuration, " +
-				"needs majorities of both the old and the new voters.",
+			Claim: "A cluster in a joint configuration needs majorities of both the old and the new voters to " +
+				"commit a command or finish the change.",
 			Paper:    "§6",
 			Replicas: 5, Members: 3,
 			Needs: joint,
@@ -257,7 +259,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "LearnersNeverLead",
-			Claim:    "A learner never becomes leader, not even if only one voter or none is reachable.",
+			Claim:    "A learner never becomes leader, not even when it is cut off from most or all of the voters.",
 			Paper:    "thesis §4.2.1",
 			Replicas: 5, Members: 3,
 			Needs: learning,
@@ -341,7 +343,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "SuccessorDemoted",
-			Claim:    "A replica that becomes a learner during a leadership transfer to it does not start an election.",
+			Claim:    "If the target of a transfer is demoted to learner, it does not start an election.",
 			Paper:    "thesis §3.10, §4.2.1",
 			Replicas: 3, Members: 3,
 			Needs: raftiface.Features{Membership: true, Learners: true, LeaderTransfer: true, PreVote: true},

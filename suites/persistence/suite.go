@@ -25,7 +25,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "Persist2",
-			Claim:    "The log survives while different majorities of five replicas are down in turn.",
+			Claim:    "The log survives while one majority after another crashes and restarts.",
 			Paper:    "§5.4, Figure 2",
 			Replicas: 5,
 			Run:      persist2,
@@ -62,8 +62,9 @@ var Suite = scenario.Suite{
 			Run:      slowElections,
 		},
 		{
-			Name:          "ReplacedFirst",
-			Claim:         "If all entries that follow a snapshot are overwritten, the new ones survive a crash.",
+			Name: "ReplacedFirst",
+			Claim: "A new leader replaces every entry after a follower's snapshot. The follower still has the " +
+				"replacements after a crash.",
 			Paper:         "§5.3, §7, Figure 2",
 			Replicas:      5,
 			Needs:         raftiface.Features{Snapshots: true},
@@ -72,7 +73,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "EverySnapshotSave",
-			Claim:         "If a replica crashes at any save, its log still continues where its snapshot ends.",
+			Claim:         "A crash during a save never leaves a gap between the snapshot and the log.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         raftiface.Features{Snapshots: true},

@@ -73,8 +73,9 @@ var Suite = scenario.Suite{
 			Run:           firstCommit,
 		},
 		{
-			Name:     "EarlierAnswers",
-			Claim:    "Replies to requests that the leader sent before a read do not confirm that it is still leader.",
+			Name: "EarlierAnswers",
+			Claim: "To confirm its leadership for a read, a leader must send new requests. Replies to earlier ones " +
+				"do not count.",
 			Paper:    "thesis §6.4",
 			Replicas: 3,
 			Needs:    needed,
@@ -129,8 +130,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LateHandover",
-			Claim: "A leader gives up on a transfer, but its successor is elected later. " +
-				"The old leader does not return stale values.",
+			Claim: "A leader gives up on a transfer, but the target is later elected anyway. The old leader does " +
+				"not return stale values.",
 			Paper:    "thesis §6.4.1, §3.10",
 			Replicas: 3,
 			Needs:    transfers,
@@ -188,7 +189,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LeavingLeaderConfirms",
-			Claim: "A leader that removes itself and reaches a minority of the new voters does not " +
+			Claim: "A leader that removes itself and can reach only a minority of the remaining voters does not " +
 				"return stale values.",
 			Paper:    "thesis §6.4, §4.2.2",
 			Replicas: 4, Members: 4,

@@ -19,8 +19,9 @@ var Suite = scenario.Suite{
 	About: "Clients see one copy of the data while shards move between groups of servers.",
 	Scenarios: []scenario.Scenario{
 		{
-			Name:     "Spread",
-			Claim:    "Each group stores some of the keys, which stay available without the other groups.",
+			Name: "Spread",
+			Claim: "The keys are divided among the groups. Each group keeps serving its own keys while another is " +
+				"down.",
 			Paper:    lab,
 			Replicas: 3,
 			Groups:   2,
@@ -54,8 +55,9 @@ var Suite = scenario.Suite{
 			Service:      unreliable,
 		},
 		{
-			Name:     "Repeated",
-			Claim:    "An operation that a client sends to the old and to the new group of a shard is executed once.",
+			Name: "Repeated",
+			Claim: "An operation that a client sends to both a shard's old group and its new one is executed " +
+				"once.",
 			Paper:    lab,
 			Replicas: 3,
 			Groups:   2,
@@ -71,7 +73,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:         "MissedChanges",
-			Claim:        "Servers that were down while shards moved catch up.",
+			Claim:        "Servers catch up on shard moves that they missed while they were down.",
 			Paper:        lab,
 			Replicas:     3,
 			Groups:       3,
@@ -98,7 +100,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:         "SeparatedGroups",
-			Claim:        "Groups that cannot reach each other move their shards after the network heals.",
+			Claim:        "If a partition blocks a shard move, the groups finish it after the network heals.",
 			Paper:        lab,
 			Replicas:     3,
 			Groups:       3,
@@ -124,7 +126,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:     "Unaffected",
-			Claim:    "Shards that do not move stay available while others wait for a group that is down.",
+			Claim:    "If a move stalls because a group is down, the shards that are not moving stay available.",
 			Paper:    challenges,
 			Replicas: 3,
 			Groups:   2,

@@ -77,8 +77,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "AllCrash",
-			Claim: "After all replicas restart, the log continues after the snapshots, " +
-				"and indexes do not decrease.",
+			Claim: "After all replicas restart, each log resumes where its snapshot ends, and indexes do not " +
+				"decrease.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -143,8 +143,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "AppendsAfterInstall",
-			Claim: "If a replica's snapshot already covers the first entries of an AppendEntries request, " +
-				"the replica acknowledges the rest only if it stores them.",
+			Claim: "An AppendEntries request starts with entries that are already in a replica's snapshot. The " +
+				"replica must store the remaining entries before it acknowledges them.",
 			Paper:         "§5.3, §7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -153,7 +153,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "VoteBeforeInstall",
-			Claim:         "A replica that installs a snapshot of the current term remembers its vote.",
+			Claim:         "A replica that installs a snapshot from the current term's leader remembers its vote.",
 			Paper:         "§5.2, §7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -162,7 +162,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "OldInstallReply",
-			Claim:         "A leader does not count a snapshot as installed because of a reply from an earlier term.",
+			Claim:         "A leader ignores InstallSnapshot replies from an earlier term.",
 			Paper:         "§5.1, §7",
 			Replicas:      5,
 			Needs:         snapshots,
@@ -208,7 +208,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "EverySave",
-			Claim:         "The persisted log and snapshot match after a crash at any save.",
+			Claim:         "Whichever save a crash interrupts, the persisted log and snapshot stay consistent.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -226,9 +226,9 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "LargeState",
-			Claim: "A replica receives a snapshot of 200 KB over a slow link. " +
-				"An efficient leader does not send it again with each new command. " +
-				"The replica then takes its own snapshot, and loses nothing in a restart.",
+			Claim: "A replica receives a snapshot of 200 KB over a slow link. It then takes its own snapshot, and " +
+				"loses nothing in a restart. With the Efficient option, raftcheck warns if the leader keeps " +
+				"resending the snapshot.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
