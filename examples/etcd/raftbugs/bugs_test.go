@@ -16,7 +16,8 @@ type node struct {
 	*raft.RawNode
 	id          uint64
 	disk        *raft.MemoryStorage
-	diskIsStuck bool // Writes stay queued until a restart loses them.
+	diskIsStuck bool              // Writes stay queued until a restart loses them.
+	queued      []*raftpb.Message // the writes that are not durable yet, oldest first
 	applied     []string
 	reads       []raft.ReadState
 }
@@ -52,15 +53,11 @@ func (n *node) work() (messages []*raftpb.Message) {
 	for _, m := range ready.Messages {
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
-			// A write without responses need not be durable.
-			if n.diskIsStuck || len(m.Responses) == 0 {
-				continue
+			// A write without responses need not be durable until a later one has responses.
+			n.queued = append(n.queued, m)
+			if !n.diskIsStuck && len(m.Responses) > 0 {
+				messages = append(messages, n.flush()...)
 			}
-			must(n.disk.Append(m.Entries))
-			if m.GetTerm() != 0 {
-				must(n.disk.SetHardState(&raftpb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}))
-			}
-			messages = append(messages, m.Responses...)
 		case raft.LocalApplyThread:
 			for _, entry := range m.Entries {
 				if len(entry.Data) > 0 {
@@ -73,6 +70,19 @@ func (n *node) work() (messages []*raftpb.Message) {
 		}
 	}
 	return messages
+}
+
+// flush makes the queued writes durable in order, and returns their responses.
+func (n *node) flush() (responses []*raftpb.Message) {
+	for _, m := range n.queued {
+		must(n.disk.Append(m.Entries))
+		if m.GetTerm() != 0 {
+			must(n.disk.SetHardState(&raftpb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}))
+		}
+		responses = append(responses, m.Responses...)
+	}
+	n.queued = nil
+	return responses
 }
 
 // round lets each node work once, and drops messages to all other nodes. It reports whether there was any work.
@@ -119,6 +129,21 @@ func (n *node) leads(term uint64) bool {
 }
 
 func (n *node) hasApplied(command string) bool { return len(n.applied) == 1 && n.applied[0] == command }
+
+// TestDiskSkipsNoWrite checks that the reproductions keep the contract of AsyncStorageWrites.
+func TestDiskSkipsNoWrite(t *testing.T) {
+	a := newCluster(1)[0]
+	must(a.Campaign())
+	settle(a)
+	committed := a.BasicStatus().GetCommit()
+	must(a.Propose([]byte("x")))
+	settle(a)
+
+	a.restart()
+	if got := a.BasicStatus().GetCommit(); got != committed {
+		t.Fatalf("the commit index is %d after a restart; want %d, which was written before x", got, committed)
+	}
+}
 
 func TestLeadsTermTwice(t *testing.T) {
 	nodes := newCluster(1, 2, 3)
