@@ -107,11 +107,16 @@ func (n *Node) Propose(command []byte) (index, term uint64, err error) {
 	return index, n.raft.BasicStatus().GetTerm(), err
 }
 
-// Receive handles a message from a peer's transport. It ignores invalid messages.
+// Receive handles a message from a peer's transport. It ignores messages that it cannot decode or whose sender is not
+// a peer, and trusts all others.
 func (n *Node) Receive(message []byte) {
 	m := new(raftpb.Message)
 	if err := proto.Unmarshal(message, m); err != nil {
 		n.config.Logger.Print(err)
+		return
+	}
+	if !n.isPeer(m.GetFrom()) {
+		n.config.Logger.Printf("replog: ignoring a message from %d, which is not a peer", m.GetFrom())
 		return
 	}
 
@@ -121,6 +126,11 @@ func (n *Node) Receive(message []byte) {
 		n.config.Logger.Print(err)
 	}
 	n.handleReady()
+}
+
+// isPeer reports whether a Raft ID belongs to another member.
+func (n *Node) isPeer(id uint64) bool {
+	return 1 <= id && id <= uint64(len(n.config.Members)) && n.config.Members[id-1] != n.config.ID
 }
 
 // Status returns the node's current term and role.

@@ -34,7 +34,7 @@ func load(storage Storage, size int) (*raft.MemoryStorage, error) {
 	var term, vote uint64
 	for reader := bytes.NewReader(data); reader.Len() > 0; {
 		record := new(raftpb.Message)
-		if err := protodelim.UnmarshalFrom(reader, record); err != nil {
+		if err := anySize.UnmarshalFrom(reader, record); err != nil {
 			return nil, err
 		}
 		term, vote = record.GetTerm(), record.GetVote()
@@ -42,6 +42,9 @@ func load(storage Storage, size int) (*raft.MemoryStorage, error) {
 	}
 	return memory, memory.SetHardState(&raftpb.HardState{Term: new(term), Vote: new(vote)})
 }
+
+// anySize reads every record that save can write. The default options reject those above 4 MiB.
+var anySize = protodelim.UnmarshalOptions{MaxSize: -1}
 
 // newMemory returns an empty log whose voters have the IDs from 1 to size.
 func newMemory(size int) *raft.MemoryStorage {
