@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
@@ -196,6 +197,7 @@ func TestShrunkFailureNeedsOnlyThePreconditionsThatItMet(t *testing.T) {
 	for name, c := range map[string]struct {
 		schedule    string
 		before, now unmet
+		property    rules.Property // if not that of savedTask
 		endedEarly  bool
 		stopsWrites bool
 		passes      bool
@@ -214,12 +216,28 @@ func TestShrunkFailureNeedsOnlyThePreconditionsThatItMet(t *testing.T) {
 		"a crash prevented the membership change": {
 			schedule: "shrunk", endedEarly: true, before: unmet{rules.ChangedMembers}, now: unmet{rules.ChangedMembers},
 		},
+		"a panic in the final probe prevented the snapshot": {
+			schedule: "shrunk", property: rules.NoPanic, before: unmet{snapshot}, now: unmet{snapshot},
+		},
+		"the membership change hung in the final probe": {
+			schedule: "shrunk", property: rules.ServiceLiveness,
+			before: unmet{rules.ChangedMembers}, now: unmet{rules.ChangedMembers},
+		},
+		"a panic in the final probe came after the load": {
+			schedule: "shrunk", property: rules.NoPanic,
+			before: unmet{rules.CompletedLoad}, now: unmet{rules.CompletedLoad}, passes: true,
+		},
+		"the final probe found wrong data without a snapshot": {
+			schedule: "shrunk", property: rules.EqualCopies,
+			before: unmet{snapshot}, now: unmet{snapshot}, passes: true,
+		},
 		"a crash came before any background write": {
 			schedule: "shrunk", endedEarly: true, before: unmet{write, snapshot}, now: unmet{write}, passes: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, r, f := savedTask(t)
+			f.Property = cmp.Or(c.property, f.Property)
 			f.Options.Schedule = c.schedule
 			f.Conditions.Operations = []string{"put"}
 			failed := s.Result(f.Seed, 3, &rules.Failure{Property: f.Property})

@@ -32,17 +32,32 @@ type Conditions struct {
 	Unmet []rules.Precondition `json:"unmet,omitempty"`
 }
 
-// AddUnmet adds the preconditions that a failed run has not met. An early failure may have prevented
-// them itself, as a crash while sending the first snapshot does. Only the background write is added then, because
-// [Conditions.Operations] reveals an edit that stops the writes.
+// AddUnmet adds the preconditions that a failed run has not met, unless the failure itself may be the reason.
 func (c *Conditions) AddUnmet(failed results.Run) {
 	for _, p := range failed.Unmet {
-		if !failed.EndedEarly || p == rules.AcknowledgedWrite {
+		if !mayHavePrevented(failed, p) {
 			c.Unmet = append(c.Unmet, p)
 		}
 	}
 	slices.Sort(c.Unmet)
 	c.Unmet = slices.Compact(c.Unmet)
+}
+
+// mayHavePrevented reports whether a run might have met a precondition if it had not failed.
+func mayHavePrevented(failed results.Run, p rules.Precondition) bool {
+	switch p {
+	case rules.AcknowledgedWrite: // [Conditions.Operations] reveals an edit that stops the writes.
+		return false
+	case rules.ReceivedSnapshot, rules.ChangedMembers:
+		// These can still be met after the faults, and even after the cluster answers again: a follower that forwards
+		// requests may be waiting for its first snapshot when the leader crashes while sending it.
+		return failed.EndedEarly || failed.Failure != nil && isCrashOrHang(failed.Failure.Property)
+	}
+	return failed.EndedEarly
+}
+
+func isCrashOrHang(p rules.Property) bool {
+	return p.Class() == rules.Contract || p.Class() == rules.Liveness || p == rules.Recovery
 }
 
 // NotReachedBy returns why a run has missed the target state of the failure, or "" if it has not. A shrunk schedule may
