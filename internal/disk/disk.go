@@ -319,15 +319,6 @@ func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
 	return losses
 }
 
-// TearWrites is the outcome of [Disk.PowerLoss] in which everything survives, except for the last sector of each file's
-// last unsynced change. A log then ends with an incomplete record, which a random power loss rarely achieves.
-func (d *Disk) TearWrites() (losses []Loss) {
-	for _, f := range d.All() {
-		f.tearLastChange()
-	}
-	return d.PowerLoss(nil)
-}
-
 func (c change) rule() Rule {
 	switch c.Kind {
 	case Create:

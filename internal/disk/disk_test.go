@@ -167,7 +167,7 @@ func TestTearWritesIsAnOutcomeOfAPowerLoss(t *testing.T) {
 		}
 		d := New()
 		change(d)
-		require.Len(t, d.TearWrites(), min(1, len(unsynced)))
+		require.Len(t, d.TearWrites(TearLastSector), min(1, len(unsynced)))
 		require.Equal(t, want, describe(d))
 
 		possible, _ := outcomes(change)
@@ -196,9 +196,46 @@ func TestTearWritesSkipsPadding(t *testing.T) {
 			}
 			d := New()
 			change(d)
-			losses := d.TearWrites()
+			losses := d.TearWrites(TearLastSector)
 			require.Equal(t, c.isTorn, len(losses) > 0)
 			require.Equal(t, "a=old", strings.TrimRight(describe(d), "."))
+
+			possible, _ := outcomes(change)
+			require.Contains(t, possible, describe(d))
+		})
+	}
+}
+
+func TestShapesOfTears(t *testing.T) {
+	page := strings.Repeat("x", PageSize-len("old"))
+	for name, c := range map[string]struct {
+		shape    Tear
+		resize   int64 // the length after the writes, or 0 to keep it
+		unsynced []string
+		want     string
+	}{
+		"the header survives":      {TearLastSector, 0, []string{"head", "body"}, "head...."},
+		"the header becomes zeros": {TearAllData, 0, []string{"head", "body"}, "........"},
+		"the file ends at a write": {TearLength, 0, []string{"head", "body"}, "head"},
+		"the file ends at a page":  {TearLength, 0, []string{page + "yz", "next"}, page},
+		"padding is not enough":    {TearLength, 0, []string{"head", "body", "\x00"}, "head"},
+		"no length is in between":  {TearLength, 0, []string{"new"}, "..."},
+		"a resize sets the length": {TearLength, 12, []string{"head", "body"}, "head....."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			change := func(d *Disk) {
+				f := create(t, d, "a")
+				f.Write(0, []byte("old"), nil)
+				f.Sync()
+				for _, data := range c.unsynced {
+					f.Write(f.Size(), []byte(data), nil)
+				}
+				f.Resize(max(c.resize, f.Size()), nil)
+			}
+			d := New()
+			change(d)
+			require.Len(t, d.TearWrites(c.shape), 1)
+			require.Equal(t, "a=old"+c.want, describe(d))
 
 			possible, _ := outcomes(change)
 			require.Contains(t, possible, describe(d))

@@ -267,25 +267,6 @@ func (f *File) apply(w write) {
 	f.durableLength = w.at
 }
 
-// tearLastChange marks the last write that differs from the durable content as torn, unless it is part of a truncation.
-// A log that writes whole blocks ends with padding, whose loss would leave all records intact.
-func (f *File) tearLastChange() {
-	last := len(f.writes) - 1
-	for last >= 0 && !f.writes[last].tail && f.durable.has(f.writes[last].at, f.writes[last].data) {
-		last--
-	}
-	if last < 0 || f.writes[last].tail {
-		return
-	}
-
-	// The later writes to that sector are lost too, because a sector keeps a prefix of its writes.
-	sector := f.writes[last].at / sectorSize
-	for i := last; i < len(f.writes); i++ {
-		w := &f.writes[i]
-		w.torn = w.data != nil && w.at/sectorSize == sector
-	}
-}
-
 // losePower applies the unsynced writes that outlast a power loss, given that the journal survived up to position, and
 // returns what was lost. A nil r loses nothing by chance.
 //

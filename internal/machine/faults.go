@@ -27,7 +27,9 @@ func (m *Machine) LosePower() []disk.Loss {
 }
 
 // TearWrites is like [Machine.LosePower], with the outcome of [disk.Disk.TearWrites].
-func (m *Machine) TearWrites() []disk.Loss { return m.losePower((*disk.Disk).TearWrites) }
+func (m *Machine) TearWrites(shape disk.Tear) []disk.Loss {
+	return m.losePower(func(d *disk.Disk) []disk.Loss { return d.TearWrites(shape) })
+}
 
 func (m *Machine) losePower(damage func(*disk.Disk) []disk.Loss) []disk.Loss {
 	defer m.lock()()

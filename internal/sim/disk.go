@@ -88,6 +88,12 @@ func (s *storage) removeCrashPoint() {
 	s.point = nil
 }
 
+func (s *storage) saveCount() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.saves
+}
+
 // wipe erases the disk.
 func (s *storage) wipe() {
 	s.mu.Lock()

@@ -230,6 +230,9 @@ func (s *Sim) CrashBeforeSave(node, k int) { s.setCrashPoint("CrashBeforeSave", 
 // CrashAfterSave sets a crash point after the node's k-th save from now. The save is kept.
 func (s *Sim) CrashAfterSave(node, k int) { s.setCrashPoint("CrashAfterSave", node, k, afterSave) }
 
+// Saves returns the number of saves by all instances of a node, as crash points count them.
+func (s *Sim) Saves(node int) int { return s.nodes[node].storage.saveCount() }
+
 // RemoveCrashPoint cancels the crash point of a node, if the node has not reached it yet.
 func (s *Sim) RemoveCrashPoint(node int) {
 	s.Step()

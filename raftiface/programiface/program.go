@@ -88,7 +88,8 @@ type Program struct {
 	// only has to survive the loss of a minority after it has fully recovered from the previous fault.
 	DynamicQuorum bool
 	// MaxValueSize is the size in bytes of the largest value, from 16 to 1,000,000. The default is the
-	// maximum. Only some seeds, and the scenarios Restarts and Corruption, have values of more than 16 bytes.
+	// maximum. Only some seeds, and the scenarios Restarts, PowerLosses and Corruption, have values of more than
+	// 16 bytes.
 	MaxValueSize int
 	// Joins means that server 0 starts a cluster of one, and the others join it. Each starts when the cluster
 	// answers. Otherwise all servers start at once.

@@ -13,9 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
@@ -37,43 +39,56 @@ func connectToKVD(_ context.Context, n programiface.Node) (programiface.Connecti
 	}, nil
 }
 
-// syncMetadata is C++ that updates and syncs a small file as often as the variable META says.
+// syncMetadata is C++ that updates and syncs a file as often as the variable META says. The file is small, unless LARGE
+// is set.
 const syncMetadata = `
 	for (int i = 0; getenv("META") && i < atoi(getenv("META")); i++) {
 		static int meta = open("meta", O_RDWR | O_CREAT, 0644);
-		long version = random();
-		check(pwrite(meta, &version, sizeof version, 0) > 0 && fsync(meta) == 0, "meta");
+		std::vector<long> version(getenv("LARGE") ? 128 : 1, random());
+		check(pwrite(meta, version.data(), version.size() * sizeof(long), 0) > 0 && fsync(meta) == 0, "meta");
 	}
 `
 
+// writeHeader is C++ that writes the beginning of a record separately if the variable SPLIT is set.
+const writeHeader = `if (getenv("SPLIT")) buffer.erase(0, write(fd, buffer.data(), 4));`
+
+// skipLongValues is C++ that stores only the first long value, and answers later ones with the status in SKIP.
+const skipLongValues = `
+	if (getenv("SKIP") && path.size() > 500 && open("seen", O_CREAT | O_EXCL, 0644) < 0) {
+		return reply(fd, getenv("SKIP"));
+	}
+`
+
+// replaceInFile replaces the first occurrence of a text.
+func replaceInFile(t *testing.T, path, old, edited string) {
+	data, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Contains(t, string(data), old)
+	require.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(data), old, edited, 1)), 0o666))
+}
+
 // buildKVD compiles the tutorial's server without its deliberate bug. The variable KEEP or EXIT in its environment
 // makes it mishandle a torn record, and with HEADER it only removes one that has become zeros. With ZEROS it
-// removes all but those.
+// removes all but those, and with SHORT all but those that the end of the file cuts short.
 func buildKVD(t *testing.T) (path string) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
 	wal := filepath.Join(dir, "wal.h")
-	data, err := os.ReadFile(wal)
-	require.NoError(t, err)
-
-	source := string(data)
-	for old, edited := range map[string]string{
-		"write_buffer();\n        if (!buffer.empty())": "if (buffer.empty()) return;" + syncMetadata +
-			"write_buffer();",
-		"check(ftruncate": `if (getenv("KEEP") || (getenv("HEADER") && data[valid])) break;
-			if (getenv("ZEROS") && !data[valid]) break;
-			if (getenv("EXIT")) errx(1, "torn record"); check(ftruncate`,
-	} {
-		require.Contains(t, source, old)
-		source = strings.Replace(source, old, edited, 1)
-	}
-	require.NoError(t, os.WriteFile(wal, []byte(source), 0o666))
+	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
+		"if (buffer.empty()) return;"+syncMetadata+writeHeader+"write_buffer();")
+	replaceInFile(t, wal, "check(ftruncate", `if (getenv("KEEP") || (getenv("HEADER") && data[valid])) break;
+		if (getenv("ZEROS") && !data[valid]) break;
+		if (getenv("SHORT") && line.find('\0') == line.npos) break;
+		if (getenv("EXIT")) errx(1, "torn record"); check(ftruncate`)
+	replaceInFile(t, filepath.Join(dir, "main.cc"), "std::replace(", skipLongValues+"std::replace(")
 
 	path = filepath.Join(dir, "kvd")
 	output, err := exec.Command("g++", "-std=c++17", "-o", path, filepath.Join(dir, "main.cc")).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	return path
 }
+
+func probeTornWrites(c *programs.Programs) { c.Probe([]sim.Guarantee{scenario.TornWrites}) }
 
 func TestTornRecords(t *testing.T) {
 	testenv.Long(t, "compiles a server in C++, and runs it under the supervisor")
@@ -109,14 +124,52 @@ func TestTornRecords(t *testing.T) {
 		p := correct
 		p.Env = func(n programiface.Node) []string {
 			if n.Number == 1 {
-				return []string{"META=4"}
+				return []string{"META=4", "LARGE=1"}
 			}
 			return nil
 		}
-		r := runScenario(t, p, "PowerLosses", 2) // The value is short, so the metadata could contain it.
+		r := runScenario(t, p, "PowerLosses", 2) // The metadata is large enough to contain the value.
 		require.Nil(t, r.Failure)
 		require.Zero(t, r.Guarantees[string(scenario.TornWrites)])
 	})
+	t.Run("the check does not count if a write is not stored", func(t *testing.T) {
+		for status, want := range map[string]int{"": 1, "503 Busy": 0, "200 OK": 0} {
+			env := []string{"META=1", "LARGE=1"}
+			if status != "" {
+				env = append(env, "SKIP="+status)
+			}
+			r := storeRun{seed: 1, steps: probeTornWrites}.on(t, withEnv(env...))
+			require.Equal(t, map[string]int{string(scenario.TornWrites): want}, r.Guarantees, status)
+		}
+	})
+	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
+		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("KEEP=1", "META=3"))
+		requireFailure(t, r, rules.Linearizability, "torn write")
+		require.Zero(t, r.Guarantees[string(scenario.TornWrites)])
+	})
+	for name, c := range map[string]struct {
+		seed      uint64
+		valueSize int
+		env       []string
+		bug       string
+	}{
+		"a separate header becomes zeros":       {2, 1000, []string{"SPLIT=1"}, "ZEROS=1"},
+		"the file ends after a separate header": {3, 1000, []string{"SPLIT=1"}, "SHORT=1"},
+		"the file ends within a write":          {3, disk.PageSize, nil, "SHORT=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run := func(env []string) *rules.Result {
+				p := withEnv(env...)
+				p.MaxValueSize = c.valueSize
+				return storeRun{servers: 3, seed: c.seed, steps: probeTornWrites}.on(t, p)
+			}
+			requireFailure(t, run(append(c.env, c.bug)), rules.Linearizability, "torn write")
+
+			r := run(c.env)
+			require.Nil(t, r.Failure)
+			require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
+		})
+	}
 	for name, env := range map[string][]string{
 		"the log has the second fsync":  {"KEEP=1", "META=1"},
 		"the log has the third fsync":   {"KEEP=1", "META=2"},
@@ -147,7 +200,7 @@ func TestTornRecords(t *testing.T) {
 	t.Run("an exit is not explained by another server's disk", func(t *testing.T) {
 		r := storeRun{servers: 3, steps: func(c *programs.Programs) {
 			c.StartBusyClients(6)
-			c.Servers[0].SetTearsWrites(true)
+			c.Servers[0].SetTear(disk.TearLastSector)
 			c.CrashBeforeSave(0, 1)
 			c.Until(time.Minute, func() bool { return len(c.Servers[0].Status().Losses) > 0 })
 			c.Servers[2].Machine.Terminate() // The cluster does not expect this exit.

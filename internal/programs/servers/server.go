@@ -57,16 +57,16 @@ type Status struct {
 	restartedOnExit  bool // see Stats
 
 	// These fields describe the latest process, and are reset at each start.
-	gotSIGTERM  bool
-	tearsWrites bool // see SetTearsWrites
-	keepsPower  bool // The process ends without a power loss.
-	hasExited   bool // The process has ended by itself. For the Init command: with status 0.
+	gotSIGTERM bool
+	tear       disk.Tear // see SetTear
+	keepsPower bool      // The process ends without a power loss.
+	hasExited  bool      // The process has ended by itself. For the Init command: with status 0.
 }
 
 // A Loss describes the unsynced changes that a power loss has destroyed.
 type Loss struct {
 	At          time.Duration
-	IsTorn      bool  // see [Server.SetTearsWrites]
+	IsTorn      bool  // see [Server.SetTear]
 	MaxUnsynced int64 // the most unsynced bytes that any of the damaged files had
 	machine.Losses
 }
@@ -144,11 +144,11 @@ func (s *Server) SetCrashPoint(k int) {
 	s.writesUntilCrash = k
 }
 
-// SetTearsWrites says whether a power loss of the current process tears its last writes, instead of losing random ones.
-func (s *Server) SetTearsWrites(tears bool) {
+// SetTear says how a power loss of the current process tears its last writes. With [disk.NoTear], it loses random ones.
+func (s *Server) SetTear(shape disk.Tear) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.status.tearsWrites = tears
+	s.status.tear = shape
 }
 
 // countWrite counts an imminent change to the file system, and reports whether it is the crash point.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/machine/supervisor"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -57,7 +58,7 @@ func (s *Server) recordStart(command machine.Command, now time.Duration) {
 	s.status.Args = command.Args[1:]
 	s.status.StartedAt = now
 	s.status.gotSIGTERM = false
-	s.status.tearsWrites = false
+	s.status.tear = disk.NoTear
 	s.status.keepsPower = false
 	s.status.hasExited = false
 	s.writesUntilCrash = 0

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
@@ -31,12 +32,14 @@ func (c *Cluster) endProcess(s *Server) {
 
 // losePower ends a process, and destroys some of the changes that it has not synced.
 func (c *Cluster) losePower(s *Server) {
-	loss := Loss{At: c.sim.Now(), IsTorn: s.Status().tearsWrites}
-	lose := s.Machine.LosePower
+	tear := s.Status().tear
+	loss := Loss{At: c.sim.Now(), IsTorn: tear != disk.NoTear}
+	var lost []disk.Loss
 	if loss.IsTorn {
-		lose = s.Machine.TearWrites
+		lost = s.Machine.TearWrites(tear)
+	} else {
+		lost = s.Machine.LosePower()
 	}
-	lost := lose()
 	for _, l := range lost {
 		loss.MaxUnsynced = max(loss.MaxUnsynced, l.Unsynced)
 	}

@@ -247,10 +247,15 @@ func (v *Validator) requireMajority(
 		unmet = v.awaitReads(client, majority, lastWrite.Server, keys)
 	}
 	if unmet != "" {
-		v.failLiveness("none of the servers %v %s within %v while servers %v were unavailable. They are a majority, "+
-			"and there was no other fault", majority, unmet, v.timeout(), minority)
+		v.failMajority(majority, minority, unmet)
 	}
 	return lastWrite
+}
+
+// failMajority fails the run because a majority does not work on its own. unmet is as for awaitWrites.
+func (v *Validator) failMajority(majority, minority []int, unmet string) {
+	v.failLiveness("none of the servers %v %s within %v while servers %v were unavailable. They are a majority, "+
+		"and there was no other fault", majority, unmet, v.timeout(), minority)
 }
 
 // awaitWrites tries the given servers in turn until one accepts consecutiveWrites writes, and returns the last write.

@@ -1,18 +1,20 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
-// checkDurability checks [scenario.Durability]. It only produces a history in which a lost write would show, and leaves
-// the verdict to the linearizability check.
+// checkDurability checks [scenario.Durability]. It produces a history in which a lost write would show, and leaves
+// that verdict to the linearizability check.
 func (v *Validator) checkDurability(client *workload.Client) {
 	v.sim.ExpectGuarantee(scenario.Durability)
 	if !v.canKillAfterWrite(client) {
@@ -45,17 +47,15 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	defer v.workload.ResumeClients()
 
 	members := v.cluster.MemberIDs()
+	shape := chooseTear(v.sim.Seed(), len(v.cluster.Program.Implementation().Sizes))
 	tornServers := 0
 	for _, server := range members {
-		torn := v.tearWrites(client, server)
+		torn := v.tearWrites(client, server, shape)
 		if torn {
 			tornServers++
 		}
 	}
 	v.awaitRecovery(client)
-	if tornServers == 0 {
-		return
-	}
 
 	// A lost write is always a violation, but a surviving one is only evidence if no log was intact.
 	read, checked := v.killAfterWrite(client, checker.Put)
@@ -68,51 +68,79 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	v.awaitRecovery(client)
 }
 
+// chooseTear returns the shape of a seed's torn writes. It is the same on all servers, because one that recovers
+// correctly would restore what the others lose. Consecutive seeds have each of the program's cluster sizes in turn, so
+// each size starts with another shape, and gets the next one in each turn.
+func chooseTear(seed uint64, sizes int) disk.Tear {
+	shapes := []disk.Tear{disk.TearLastSector, disk.TearAllData, disk.TearLength}
+	turn := (seed - 1) / uint64(sizes)
+	sizeIndex := (seed - 1) % uint64(sizes)
+	return shapes[(turn+sizeIndex)%uint64(len(shapes))]
+}
+
 // tearWrites makes a server lose power in each of the first fsyncs of a write in turn, because it may sync other files
 // before its log. It reports whether that has covered all fsyncs, and torn a change that could contain the value.
-func (v *Validator) tearWrites(client *workload.Client, server int) (torn bool) {
+func (v *Validator) tearWrites(client *workload.Client, server int, shape disk.Tear) (torn bool) {
 	const maxSyncs = 4 // a file of metadata, its directory, the log, and an attempt that finds no further fsync
 	s := v.cluster.Servers[server]
 	lossesBefore := len(s.Status().Losses)
-	crashed := true
-	for nth := 1; crashed && nth <= maxSyncs; nth++ {
-		crashed = v.crashInSync(client, s, nth)
+	outcome := crashedInSync
+	for nth := 1; outcome == crashedInSync && nth <= maxSyncs; nth++ {
+		outcome = v.crashInSync(client, s, nth, shape)
 	}
-	if crashed { // The log may have a later fsync.
+	if outcome != storedWrite { // The log may have a later fsync.
 		return false
 	}
 
-	minBytes := int64(v.tornValueSize() / 2) // The program may compress the value.
+	minBytes := int64(v.tornValueSize(shape) / 2) // The program may compress the value.
 	return slices.ContainsFunc(s.Status().Losses[lossesBefore:], func(l servers.Loss) bool {
 		return l.IsTorn && l.MaxUnsynced >= minBytes
 	})
 }
 
-// tornValueSize returns the size of the values whose writes are torn, or 0 for short ones. It alternates between seeds,
-// because a record of several sectors keeps its header, while a short one usually becomes zeros.
-func (v *Validator) tornValueSize() int {
-	if v.sim.Seed()%2 == 0 {
-		return 0
+// tornValueSize returns the size of the values whose writes are torn, or 0 for short ones. If the program allows it, a
+// record spans several sectors, or several pages if the file is to end within it.
+func (v *Validator) tornValueSize(shape disk.Tear) int {
+	p := v.cluster.Program
+	if shape == disk.TearLength && p.Generate == nil {
+		return min(disk.PageSize, cmp.Or(p.MaxValueSize, disk.PageSize))
 	}
 	return v.mediumValueSize()
 }
 
+// A crashOutcome says what a server with a crash point has done with a write.
+type crashOutcome int
+
+const (
+	crashedInSync crashOutcome = iota
+	storedWrite                // The write was acknowledged, and the server synced without reaching its crash point.
+	missedWrite                // Nothing shows that the write has reached the server's disk.
+)
+
 // crashInSync writes a key, and tears the server's unsynced writes in its nth fsync, if it gets that far.
-func (v *Validator) crashInSync(client *workload.Client, s *servers.Server, nth int) (crashed bool) {
+func (v *Validator) crashInSync(client *workload.Client, s *servers.Server, nth int, shape disk.Tear) crashOutcome {
 	writable := v.awaitRecovery(client)
 	v.sim.Sleep(v.cluster.Election / commitsPerElection) // A follower may still be syncing the previous write.
 
-	restore := client.UseValueSize(v.tornValueSize())
+	restore := client.UseValueSize(v.tornValueSize(shape))
 	defer restore()
 
 	instance := s.Instance()
-	s.SetTearsWrites(true)
+	s.SetTear(shape)
 	v.sim.CrashBeforeSave(s.ID, nth)
-	client.PutFreshKey(writable)
+	syncsBefore := v.sim.Saves(s.ID)
+	_, acknowledged := client.PutFreshKey(writable)
 	v.sim.Until(v.cluster.Election/5, instance.IsDown) // Give up soon, because there may be no such fsync.
 	v.sim.RemoveCrashPoint(s.ID)
-	s.SetTearsWrites(false)
-	return instance.IsDown()
+	s.SetTear(disk.NoTear)
+
+	switch {
+	case instance.IsDown():
+		return crashedInSync
+	case acknowledged && v.sim.Saves(s.ID) > syncsBefore:
+		return storedWrite
+	}
+	return missedWrite
 }
 
 // canKillAfterWrite reports whether the client can read and write, and the program's quorums are majorities.
@@ -129,10 +157,11 @@ func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) (
 	writers := members[minoritySize:]
 	readers := members[:len(members)-minoritySize]
 
-	for _, server := range members[:minoritySize] {
-		v.faults.Kill(server)
+	writable, ok := v.killMinority(client, members[:minoritySize], writers)
+	if !ok {
+		return read, false
 	}
-	key, ok := v.changeNewKey(client, kind, writers)
+	key, ok := v.changeNewKey(kind, writable)
 	if !ok {
 		return read, false
 	}
@@ -156,20 +185,34 @@ func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) (
 	return read, answered
 }
 
-// changeNewKey creates a key at one of the given servers, and then changes it with a write of the given kind. It
-// reports whether that write was acknowledged.
-func (v *Validator) changeNewKey(client *workload.Client, kind checker.Kind, among []int) (key string, ok bool) {
-	accepted, unmet := v.awaitWrites(client, among)
-	if unmet != "" {
-		return "", false
+// killMinority kills a minority of a cluster that has recovered, and returns a server of the majority that then accepts
+// writes. If there is none although the program must tolerate the loss, the run fails.
+func (v *Validator) killMinority(client *workload.Client, minority, majority []int) (writable int, ok bool) {
+	for _, server := range minority {
+		v.faults.Kill(server)
 	}
 
+	allKilled := !slices.ContainsFunc(minority, v.sim.IsUp) // The simulator may have omitted a kill.
+	allVote := v.operator.TimeUntilPromotion() <= 0
+	allIntact := len(v.cluster.IntactIDs()) == len(v.cluster.MemberIDs())
+	mustAccept := allKilled && allVote && allIntact && v.canTolerate(minority)
+
+	accepted, unmet := v.awaitWrites(client, majority)
+	if unmet != "" && mustAccept {
+		v.failMajority(slices.Sorted(slices.Values(majority)), slices.Sorted(slices.Values(minority)), unmet)
+	}
+	return accepted.Server, unmet == ""
+}
+
+// changeNewKey creates a key at a server, and then changes it with a write of the given kind. It reports whether that
+// write was acknowledged.
+func (v *Validator) changeNewKey(kind checker.Kind, server int) (key string, ok bool) {
 	writer := v.workload.AddClient(workload.DefaultTimeout)
 	key = fmt.Sprint("durable-", writer.ID)
-	write, ok := prepareWrite(writer, kind, key, accepted.Server)
+	write, ok := prepareWrite(writer, kind, key, server)
 	if !ok {
 		return "", false
 	}
-	_, ok = writer.DoAt(accepted.Server, write)
+	_, ok = writer.DoAt(server, write)
 	return key, ok
 }

@@ -1,0 +1,90 @@
+package disk
+
+import "slices"
+
+// A Tear says what is left of a file's unsynced writes. Recovery code usually has a separate branch for each.
+type Tear int
+
+// These are the shapes of a torn write.
+const (
+	NoTear Tear = iota
+	// TearLastSector loses the last sector that has changed, so a long record keeps its header.
+	TearLastSector
+	// TearAllData loses all data but keeps the length, so an appended record becomes zeros.
+	TearAllData
+	// TearLength ends the file within the appended data. A length only becomes durable at the end of a page or of a
+	// write. If the data has no such point, the result is that of TearLastSector.
+	TearLength
+)
+
+// TearWrites is the outcome of [Disk.PowerLoss] in which everything survives, except for what the tear takes from each
+// file. A log then ends with an incomplete record, which a random power loss rarely achieves.
+func (d *Disk) TearWrites(shape Tear) (losses []Loss) {
+	for _, f := range d.All() {
+		f.tear(shape)
+	}
+	return d.PowerLoss(nil)
+}
+
+// tear marks the writes that a tear loses.
+func (f *File) tear(shape Tear) {
+	last, ok := f.lastChange()
+	if !ok {
+		return
+	}
+
+	switch shape {
+	case TearLastSector:
+		f.tearSector(last)
+	case TearAllData:
+		f.markTorn(0, func(w write) bool { return w.data != nil })
+	case TearLength:
+		if kept, ok := f.extensionBefore(last); ok {
+			f.markTorn(kept+1, func(w write) bool { return w.data == nil })
+		} else {
+			f.tearSector(last)
+		}
+	}
+}
+
+// lastChange returns the index of the last write that differs from the durable content, unless it is part of a
+// truncation. A log that writes whole blocks ends with padding, whose loss would leave all records intact.
+func (f *File) lastChange() (index int, ok bool) {
+	for i, w := range slices.Backward(f.writes) {
+		if w.tail || !f.durable.has(w.at, w.data) {
+			return i, !w.tail
+		}
+	}
+	return 0, false
+}
+
+// extensionBefore returns the index of an unsynced extension whose length cuts off the write with the given index. It
+// prefers the end of a page, because the end of a write may also be that of a record.
+func (f *File) extensionBefore(change int) (index int, ok bool) {
+	for i, w := range slices.Backward(f.writes) {
+		if w.position > 0 { // A resize survives with the journal, and overrides earlier lengths.
+			break
+		}
+		if w.data != nil || w.at > f.writes[change].at {
+			continue
+		}
+		if w.at%PageSize == 0 {
+			return i, true
+		}
+		index = max(index, i)
+		ok = true
+	}
+	return index, ok
+}
+
+// tearSector marks a write and the later ones to its sector, because a sector keeps a prefix of its writes.
+func (f *File) tearSector(index int) {
+	sector := f.writes[index].at / sectorSize
+	f.markTorn(index, func(w write) bool { return w.data != nil && w.at/sectorSize == sector })
+}
+
+func (f *File) markTorn(from int, isLost func(write) bool) {
+	for i := from; i < len(f.writes); i++ {
+		f.writes[i].torn = isLost(f.writes[i])
+	}
+}
