@@ -85,6 +85,9 @@ func (s *Sim) Block(victims []int, kind BlockKind, earlier Fate) {
 	})
 }
 
+// IsVictim reports whether a node is a victim of the latest [Sim.Block], and no probe has followed.
+func (s *Sim) IsVictim(node int) bool { return slices.Contains(s.victims, node) }
+
 // minoritySide returns the victims' side of a [BlockVoters] block: the first victim, as many of the other victims as a
 // quorum can do without, and all non-voters.
 func (s *Sim) minoritySide(victims []int) []int {

@@ -65,7 +65,8 @@ func (v *Validator) checkPreconditions(r *rules.Result) {
 	if cluster.AwaitedProgress && !cluster.SyncedInCatchUp {
 		miss(rules.SyncedInCatchUp, "no server synced a file while it caught up")
 	}
-	if cluster.AwaitedProgress && v.cluster.Program.Decode != nil && cluster.Snapshots == 0 {
+	aimsAtSnapshot := cluster.AwaitedProgress || traffic.LoadedInOutage // Shrinking may have removed either step.
+	if aimsAtSnapshot && v.cluster.Program.Decode != nil && cluster.Snapshots == 0 {
 		miss(rules.ReceivedSnapshot,
 			"no server received a snapshot. Let the program take one after about 50 writes, and keep few older entries")
 	}

@@ -139,6 +139,7 @@ const (
 // but at most that of [Workload.EnableLargeValues]. If either is 0, they are short.
 func (w *Workload) Load(n, valueBytes int, within time.Duration) {
 	w.sim.Step()
+	w.recordOutage()
 	for len(w.loadClients) < loadConcurrency {
 		w.loadClients = append(w.loadClients, w.AddClient(DefaultTimeout))
 	}
@@ -167,6 +168,18 @@ func (w *Workload) Load(n, valueBytes int, within time.Duration) {
 		w.sim.NoteNotReached(rules.CompletedLoad,
 			fmt.Sprintf("the program accepted only %d of %d new keys in %v", written, n, within))
 	}
+}
+
+// recordOutage records whether a member will miss the load that begins now.
+func (w *Workload) recordOutage() {
+	isUnavailable := func(server int) bool { return !w.sim.Connected(server) || w.sim.IsVictim(server) }
+	if !slices.ContainsFunc(w.cluster.MemberIDs(), isUnavailable) {
+		return
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stats.LoadedInOutage = true
 }
 
 // IsLoadClient reports whether the client with an ID belongs to [Workload.Load].

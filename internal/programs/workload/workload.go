@@ -63,6 +63,7 @@ type Stats struct {
 	BusyWrites     int  // the acknowledged writes of busy clients
 	HasBusyClients bool // see StartBusyClients
 	AimsAtAdmin    bool // see AimAtAdmin
+	LoadedInOutage bool // A Load has begun while a member was unavailable.
 	GuessedLeader  bool // GuessLeader has found no leader at least once.
 }
 
