@@ -34,6 +34,7 @@ var fewer = strings.NewReplacer(
 	"raftcheck ci ", "raftcheck ci -run TestRaft/election/InitialElection ",
 	"Patches/ -timeout", "Patches/corpus/commit/at-once -timeout",
 	"Search/open ", "Search/open/corpus/commit/by-half ", "Search/held ", "Search/held/corpus/commit/at-once ",
+	"-mutants 100", "-mutants 1", "Rates/corpus/commit ", "Rates/corpus/commit/at-once ",
 	"corpus/election ", "corpus/election/vote-not-saved ", "Patches/variants", "Patches/variants/back-up-by-one",
 )
 
@@ -54,6 +55,7 @@ go -C "$1/mine" mod init example.com/mine
 // A command must succeed, or exit with code 1 if its comment is "fails".
 func TestCommandsRun(t *testing.T) {
 	testenv.Long(t, "compiles everything again")
+	t.Setenv("RAFTCHECK_TESTS", "") // A reader has not set it.
 	home := t.TempDir()
 	shell := func(t *testing.T, dir, script string) (output string, exit int) {
 		command := exec.Command("bash", "-ec", script, "bash", home)

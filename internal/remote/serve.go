@@ -156,7 +156,7 @@ func (d *dispatcher) startRaft(env raftiface.Env) frame {
 	var err error
 	d.raft, err = d.code.Raft.Make(env)
 	if err == nil && d.raft == nil {
-		err = errors.New("Make returned nil")
+		err = errors.New("the function Make returned nil")
 	}
 	must(err)
 	go d.forward(env.ApplyCh)

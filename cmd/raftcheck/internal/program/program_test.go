@@ -199,7 +199,8 @@ func TestLocalReads(t *testing.T) {
 	require.Regexp(t, `a second run made the same \d+ syscalls`, run(cli.Passed))
 }
 
-// TestPromisesOfAFile runs a store that needs from, init, join and leave to work. Its old version cannot compact.
+// TestPromisesOfAFile runs a store that needs upgrade-from, init, join and leave to work. Its old version cannot
+// compact.
 func TestPromisesOfAFile(t *testing.T) {
 	testenv.Long(t, "it shrinks a failure of four servers in Python")
 	testenv.NeedCommands(t, "/usr/bin/python3")

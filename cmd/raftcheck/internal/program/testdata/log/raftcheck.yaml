@@ -2,7 +2,7 @@ sizes: [3]
 election: 500ms
 leaves: true
 init: echo {{.Host}} >host
-from: touch old; exec /usr/bin/python3 -S "{{.Dir}}/server.py" {{.List "%s"}}
+upgrade-from: touch old; exec /usr/bin/python3 -S "{{.Dir}}/server.py" {{.List "%s"}}
 command: '{{if not .Joining}}test -e old && {{end}}exec /usr/bin/python3 -S "{{.Dir}}/server.py" {{.List "%s"}} compact'
 client:
   command: exec /usr/bin/python3 -S client.py
