@@ -142,9 +142,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "WaitingForSnapshot",
-			Claim: "A server loses leadership while a client waits for it. The next leader either overwrites the " +
-				"client's command, or commits it and sends that server a snapshot. Either way, the client gets " +
-				"an answer.",
+			Claim: "A server loses leadership while a client waits for it. The client gets an answer, whether the " +
+				"next leader replaces the client's entry with other entries or with a snapshot.",
 			Paper:        "§7, §8",
 			Replicas:     3,
 			MaxRaftState: maxState,

@@ -73,7 +73,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "EverySnapshotSave",
-			Claim:         "A crash during a save never leaves a gap between the snapshot and the log.",
+			Claim:         "A crash just before or after a save never leaves a gap between the snapshot and the log.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         raftiface.Features{Snapshots: true},

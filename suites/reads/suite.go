@@ -74,8 +74,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "EarlierAnswers",
-			Claim: "To confirm its leadership for a read, a leader must send new requests. Replies to earlier ones " +
-				"do not count.",
+			Claim: "A deposed leader does not return stale values when replies to its earlier requests arrive " +
+				"late.",
 			Paper:    "thesis §6.4",
 			Replicas: 3,
 			Needs:    needed,

@@ -162,7 +162,7 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "OldInstallReply",
-			Claim:         "A leader ignores InstallSnapshot replies from an earlier term.",
+			Claim:         "A leader ignores replies to the InstallSnapshot requests that it sent in an earlier term.",
 			Paper:         "§5.1, §7",
 			Replicas:      5,
 			Needs:         snapshots,
@@ -207,8 +207,9 @@ var Suite = scenario.Suite{
 			Run:           installAfterBurst,
 		},
 		{
-			Name:          "EverySave",
-			Claim:         "Whichever save a crash interrupts, the persisted log and snapshot stay consistent.",
+			Name: "EverySave",
+			Claim: "The persisted log and snapshot stay consistent if a replica crashes just before or after any " +
+				"save.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
@@ -227,8 +228,8 @@ var Suite = scenario.Suite{
 		{
 			Name: "LargeState",
 			Claim: "A replica receives a snapshot of 200 KB over a slow link. It then takes its own snapshot, and " +
-				"loses nothing in a restart. With the Efficient option, raftcheck warns if the leader keeps " +
-				"resending the snapshot.",
+				"loses nothing in a restart. With the Efficient option, the leader must not resend the " +
+				"snapshot with each new command.",
 			Paper:         "§7",
 			Replicas:      3,
 			Needs:         snapshots,
