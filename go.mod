@@ -9,9 +9,10 @@ require (
 	golang.org/x/sys v0.47.0
 )
 
-// These two packages have nothing to run on the reference Raft, so go test ./suites/... should not have to compile the
-// simulated machine for them. They can be imported and tested by name, as .ci/run does; only wildcards skip them.
+// These packages have nothing to run on the reference Raft, so go test ./suites/... should not have to compile them
+// and the simulated machine. They can be imported and tested by name, as .ci/run does; only wildcards skip them.
 ignore (
 	./suites/programtest
+	./suites/statemachine
 	./suites/storage
 )

@@ -18,14 +18,6 @@ import (
 // flagsPackage is the package that defines the flags -raft.….
 const flagsPackage = project.Module + "/internal/gotest"
 
-// entryPoints are the packages that ./suites/... matches although their tests are only examples, and run no
-// scenarios that could count towards a verdict.
-var entryPoints = []string{
-	project.Module + "/suites/programtest",
-	project.Module + "/suites/statemachine",
-	project.Module + "/suites/storage",
-}
-
 // A goPackage has a part of the output of go list -json.
 type goPackage struct {
 	ImportPath, ForTest string
@@ -54,7 +46,7 @@ func testedPackages(ctx context.Context, temp process.Temp, patterns []string) (
 			return nil, nil, nil
 		case !isTest && p.ForTest == "": // go list prints these before the tests
 			matches[name] = p.Match
-		case isTest && slices.Contains(p.Deps, flagsPackage) && !slices.Contains(entryPoints, name):
+		case isTest && slices.Contains(p.Deps, flagsPackage):
 			tested = append(tested, name)
 			satisfied = append(satisfied, matches[name]...)
 		case isTest:

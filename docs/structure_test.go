@@ -38,7 +38,7 @@ func TestImportsFollowTheLayers(t *testing.T) {
 		}
 	}
 	list, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`,
-		module+"...", module+"suites/programtest", module+"suites/storage").Output()
+		module+"...", module+"suites/programtest", module+"suites/statemachine", module+"suites/storage").Output()
 	require.NoError(t, err)
 	for line := range strings.Lines(string(list)) {
 		fields := strings.Fields(line)
@@ -119,7 +119,7 @@ func TestFirstCommandCompilesLittle(t *testing.T) {
 // TestSuitesHaveNoSelfTests allows the file that runs a suite, the examples, and targets_test.go, whose tests need the
 // unexported parts of scenarios and take milliseconds.
 func TestSuitesHaveNoSelfTests(t *testing.T) {
-	others := []string{"suites/scenario_test.go", "suites/statemachine/flags_test.go"}
+	others := []string{"suites/scenario_test.go"}
 	for name := range parseBelow(t, "suites") {
 		topic, isTest := strings.CutSuffix(path.Base(name), "_test.go")
 		topics := []string{path.Base(path.Dir(name)), "example", "targets"}

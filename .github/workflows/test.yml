@@ -32,7 +32,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/install bubblewrap
-      - run: RAFTCHECK_TESTS=slow go test -timeout 45m ./... ./suites/programtest ./suites/storage
+      - run: RAFTCHECK_TESTS=slow go test -timeout 45m ./... ./suites/programtest ./suites/statemachine ./suites/storage
       - run: go -C examples/external tool raftcheck ci ./...
   macos:
     runs-on: macos-latest
@@ -42,6 +42,6 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
-      - run: RAFTCHECK_TESTS=slow go test -timeout 45m ./... ./suites/programtest ./suites/storage
+      - run: RAFTCHECK_TESTS=slow go test -timeout 45m ./... ./suites/programtest ./suites/statemachine ./suites/storage
       - run: go -C examples/external tool raftcheck ci ./...
       - run: GOOS=windows go vet ./...
