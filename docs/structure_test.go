@@ -98,7 +98,8 @@ func TestOnlyProgramTestsCompileTheMachines(t *testing.T) {
 
 // TestFirstCommandCompilesLittle guards go test ./suites/..., which newcomers run with an empty build cache.
 func TestFirstCommandCompilesLittle(t *testing.T) {
-	slowToCompile := regexp.MustCompile(`^(net|net/http|crypto/x509|go/types|runtime/cgo)$|/machine$|testify|^go\.yaml\.in/`)
+	slowToCompile := regexp.MustCompile(
+		`^(net|net/http|crypto/x509|go/types|runtime/cgo)$|/machine$|testify|^go\.yaml\.in/`)
 	command := exec.Command("go", "list", "-deps", "-test", "-f", `{{.ImportPath}}: {{join .Imports " "}}`,
 		module+"suites/...")
 	command.Env = append(command.Environ(), "GOOS=linux")
