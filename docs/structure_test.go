@@ -93,6 +93,7 @@ func TestRaftContractNeedsOnlyTheStandardLibrary(t *testing.T) {
 
 func TestOnlyProgramTestsCompileTheMachines(t *testing.T) {
 	require.NotContains(t, dependencies(t, "suites"), module+"internal/machine")
+	require.NotContains(t, dependencies(t, "adapters/lab/glue"), module+"internal/machine")
 	require.Contains(t, dependencies(t, "suites/programtest"), module+"internal/machine")
 }
 

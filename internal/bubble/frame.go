@@ -81,8 +81,8 @@ func (f frame) isForeign() bool { return !f.isStandard() && !f.isOwn() }
 // directories are raftcheck's own, so a new package needs no entry here.
 var testedDirs = []string{"raft", "examples", "adapters", "cmd", "docs", "internal/mutants", "internal/node"}
 
-// glue is the only package in testedDirs that is raftcheck's own.
-const glue = "adapters/lab/glue"
+// ownDirs are the only packages in testedDirs that are raftcheck's own.
+var ownDirs = []string{"adapters/lab/glue", "adapters/lab/graded"}
 
 // isOwn reports whether the frame belongs to raftcheck. Its locks are never delayed: a delay while the observer is
 // locked would stop the run forever.
@@ -100,7 +100,7 @@ func (f frame) isOwn() bool {
 	isTested := slices.ContainsFunc(testedDirs, func(tested string) bool {
 		return strings.HasPrefix(strings.TrimSuffix(pkgDir, "_test")+"/", tested+"/")
 	})
-	return pkgDir == glue || !isTested && !strings.HasSuffix(top, "_test")
+	return slices.Contains(ownDirs, pkgDir) || !isTested && !strings.HasSuffix(top, "_test")
 }
 
 // importPath returns the package of the function.

@@ -24,12 +24,13 @@ type Fit struct {
 
 // Report writes the Fit to a file. Its path is the argument of the test binary.
 func (f Fit) Report() {
-	if err := os.WriteFile(flag.Arg(0), f.encode(), 0o666); err != nil {
+	if err := os.WriteFile(flag.Arg(0), f.Encode(), 0o666); err != nil {
 		panic(err)
 	}
 }
 
-func (f Fit) encode() []byte {
+// Encode returns f as JSON.
+func (f Fit) Encode() []byte {
 	data, _ := json.Marshal(f) // it has only strings, numbers and bools
 	return data
 }

@@ -13,9 +13,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
-	"github.com/raftcheck/raftcheck/internal/remote"
 	"github.com/raftcheck/raftcheck/raftiface"
-	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
 // drainFor is how long after Kill the messages of a Raft are still received.
@@ -82,16 +80,6 @@ func Implementation(c Checkout) raftiface.Implementation {
 	return describe(c).Implementation(func(env raftiface.Env) (raftiface.Raft, error) {
 		return start(c, constructor, form, env)
 	})
-}
-
-// Serve is the function main of a submission that is graded. It runs one replica, server or client for another process.
-// beforeLock is a variable of the runtime for simulated machines.
-func Serve(
-	raft raftiface.Implementation, services []serviceiface.Service, fit func() Fit,
-	beforeLock *func(uintptr, uint64, *int32),
-) {
-	code := remote.Code{Raft: raft, Services: services, Describe: func() []byte { return fit().encode() }}
-	remote.Serve(code, beforeLock)
 }
 
 // applied returns the type of the messages on the channel that a lab's Make takes.

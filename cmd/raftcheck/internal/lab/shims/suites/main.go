@@ -5,7 +5,7 @@ package raftcheck
 import (
 	"runtime"
 
-	"github.com/raftcheck/raftcheck/adapters/lab/glue"
+	"github.com/raftcheck/raftcheck/adapters/lab/graded"
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
@@ -13,4 +13,4 @@ import (
 var services []serviceiface.Service
 
 // main takes the place of test.go for a submission that is graded.
-func main() { glue.Serve(implementation(), services, fit, &runtime.MachineBeforeLock) }
+func main() { graded.Serve(implementation(), services, fit, &runtime.MachineBeforeLock) }
