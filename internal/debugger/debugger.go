@@ -104,6 +104,10 @@ func (r *Request) BuildFlags(ownPackages func() []string) []string {
 	return flags
 }
 
+// NoDWARF is a flag for the go command that leaves out debug information, which is about a quarter of the compiler's
+// work. Builds only share cached packages if they agree on it.
+const NoDWARF = "-gcflags=all=-dwarf=false"
+
 // SourcesFormat is the template with which go list -deps prints the input of [Request.AddSources].
 const SourcesFormat = `{{with .Module}}{{if .Dir}}` +
 	`"{{.Path}}{{with .Version}}@{{.}}{{end}}" {{printf "%q" .Dir}}{{end}}` +

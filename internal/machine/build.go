@@ -186,7 +186,14 @@ func removeUnused(cache string) {
 
 // buildFlags make a binary independent of its source directory. They also override -race and -cover in GOFLAGS, which
 // only some binaries may get.
-var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-w"}
+func buildFlags(isDebugged bool) []string {
+	flags := []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false", "-ldflags=-w"}
+	hasOwnFlags := project.BuildSetting("-gcflags") != "" // A second -gcflags would replace those in GOFLAGS.
+	if isDebugged || hasOwnFlags {
+		return flags
+	}
+	return append(flags, debugger.NoDWARF)
+}
 
 // server compiles a main package, which is given as a directory, an import path, or an import path with @version.
 func (c compiler) server(main, output string) error {
@@ -221,7 +228,7 @@ func (c compiler) server(main, output string) error {
 	if err := c.listSources(dir, target, flags); err != nil {
 		return err
 	}
-	flags = append(flags, buildFlags...)
+	flags = append(flags, buildFlags(debugger.Requested() != nil)...)
 	debugFlags := debugger.Requested().BuildFlags(func() []string {
 		packages, _ := c.ownPackages(dir, target, flags) // The build reports the errors.
 		return packages
@@ -276,7 +283,8 @@ func (c compiler) watchSources(dir, target string, flags []string) error {
 
 // client compiles the tests of the current directory, which contain the client.
 func (c compiler) client(output string) error {
-	args := append([]string{"test", "-c", "-vet=off", "-o", output}, append(tagFlags(), buildFlags...)...)
+	const isDebugged = false
+	args := append([]string{"test", "-c", "-vet=off", "-o", output}, append(tagFlags(), buildFlags(isDebugged)...)...)
 	_, err := c.run(".", append(args, ".")...)
 	return err
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/labrpc"
@@ -398,7 +399,8 @@ func TestBadMain(t *testing.T) {
 func TestCallsStayOnTheStack(t *testing.T) {
 	toolchain, err := goruntime.Machine(t.TempDir())
 	require.NoError(t, err)
-	command := exec.Command(toolchain.Go, "build", "-trimpath", "-gcflags=raftcheck/machine=-m", "raftcheck/machine")
+	command := exec.Command(toolchain.Go, "build", "-trimpath", debugger.NoDWARF,
+		"-gcflags=raftcheck/machine=-m", "raftcheck/machine")
 	command.Env = append(os.Environ(), toolchain.Env...)
 	decisions, err := command.CombinedOutput()
 	require.NoError(t, err, "%s", decisions)

@@ -113,6 +113,9 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 // build compiles the test.
 func (b *builder) build(ctx context.Context) (output []byte, err error) {
 	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", b.binary()}
+	if debugger.Requested() == nil {
+		args = append(args, debugger.NoDWARF)
+	}
 	args = append(args, debugger.Requested().BuildFlags(func() []string { return b.ownPackages(ctx) })...)
 	args = append(args, "./"+testPackage)
 	if b.cover {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/lab/judge"
+	"github.com/raftcheck/raftcheck/internal/debugger"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/machine"
 	"github.com/raftcheck/raftcheck/suites/kv"
@@ -28,7 +29,7 @@ func (b *builder) buildSubmission(ctx context.Context) (output []byte, err error
 	if err != nil {
 		return nil, err
 	}
-	flags := []string{"-buildvcs=false", "-ldflags=-s -w", "-o"}
+	flags := []string{"-buildvcs=false", debugger.NoDWARF, "-ldflags=-s -w", "-o"}
 	// With -trimpath, the binary does not depend on the name of the temporary directory.
 	args := append(flags, b.binaryDir()+"/", "-trimpath", "-overlay="+overlay, "./"+testPackage, machine.Confiner)
 	output, err = outputOf(b.goCommandOf(ctx, toolchain, "build", args...))
