@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/runfile"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // differs matches text that differs between two processes.
@@ -24,6 +25,7 @@ var progress = regexp.MustCompile(`(?m)^\d\w*s: .*\n`)
 
 // TestSameResultsWithWorkers compares the output and the files of one process and of several.
 func TestSameResultsWithWorkers(t *testing.T) {
+	testenv.Slow(t, "starts many worker processes")
 	const some = "(Passes|Fails|FailsOften|KnownFails|KnownOther)"
 	for name, c := range map[string]struct {
 		scenarios string

@@ -9,10 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/process"
+	"github.com/raftcheck/raftcheck/internal/testenv"
 )
 
 // The kernel reaps a child that dies with its PID namespace, so wait4 may miss its CPU time.
 func TestCPUTimeIncludesSupervisedChildren(t *testing.T) {
+	testenv.Slow(t, "keeps three processes busy for seconds")
 	path := compileNative(t, "simulated.c")
 	endings := map[string]func(b *bench){
 		"the run ends":         func(*bench) {},

@@ -157,6 +157,7 @@ func TestExpectFailure(t *testing.T) {
 }
 
 func TestSlowWatchesGetPastWritesBeforeReads(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
 	const batchSize = 10 // the changes that a watch delivers before its time is up
 	connect := func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		conn, err := connectToLog(ctx, n)
@@ -185,6 +186,7 @@ func TestSlowWatchesGetPastWritesBeforeReads(t *testing.T) {
 }
 
 func TestLogWithoutGet(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
 	connect := func(ctx context.Context, n programiface.Node) (programiface.Connection, error) {
 		c, err := connectToLog(ctx, n)
 		return programiface.Connection{Put: c.Put, Watch: c.Watch}, err
@@ -197,6 +199,7 @@ func TestLogWithoutGet(t *testing.T) {
 }
 
 func TestAdministrator(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
 	built := prepare(t, programiface.Program{
 		Name: "log", Main: "./testdata/log", Connect: connectToLog,
 		Admin: map[string]func(context.Context, programiface.Node, int64) error{
@@ -225,6 +228,7 @@ type addition struct{ By int }
 func init() { gob.Register(addition{}) }
 
 func TestOwnModel(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
 	calls := 0
 	connect := func(_ context.Context, n programiface.Node) (programiface.Connection, error) {
 		return programiface.Connection{Do: func(ctx context.Context, input any) (any, error) {

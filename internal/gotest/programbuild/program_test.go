@@ -130,6 +130,7 @@ func requireFailure(t *testing.T, r *rules.Result, property rules.Property, fact
 }
 
 func TestWholeProgram(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
 	store := programiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore}
 	built := prepare(t, store)
 	run := func(t *testing.T, r storeRun) *rules.Result { return r.on(t, built) }
@@ -274,6 +275,7 @@ func TestFilesOfCCannotLosePower(t *testing.T) {
 
 // A test keeps the results of all its runs.
 func TestResultDoesNotKeepItsRun(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
 	built := prepare(t, programiface.Program{Name: "store", Main: "./testdata/store", Connect: connectToStore})
 	for _, fails := range []bool{false, true} {
 		var run weak.Pointer[programs.Programs]

@@ -139,6 +139,7 @@ func TestLongComputationHasNoVerdict(t *testing.T) {
 }
 
 func TestOutageNamesAClockThatIsStillBehind(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
 	built := prepare(t, programiface.Program{
 		Name: "store", Main: "./testdata/store", Connect: connectToStore, AnyClocks: true,
 	})
@@ -229,6 +230,7 @@ func TestMaintenanceMustBeInterrupted(t *testing.T) {
 }
 
 func TestSkippedFaultsAreNoEvidence(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
 	built := prepare(t, threeServers(""))
 
 	t.Run("a probe whose partition is skipped", func(t *testing.T) {

@@ -26,6 +26,7 @@ func build(t *testing.T) (bin string) {
 
 // TestUserWithoutGo runs the command on a store that is correct.
 func TestUserWithoutGo(t *testing.T) {
+	testenv.Slow(t, "builds the command, and runs a Python server many times")
 	testenv.NeedCommands(t, "/usr/bin/python3", "unshare")
 	bin, store := build(t), t.TempDir()
 	require.NoError(t, os.CopyFS(store, os.DirFS("../../../../internal/mutants/table/testdata/command")))

@@ -1,0 +1,9 @@
+package raft_test
+
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/testenv"
+)
+
+func TestMain(m *testing.M) { testenv.RunSimulations(m) }
