@@ -18,7 +18,8 @@ def start(number):
         subprocess.run(["ovsdb-tool", "create-cluster", "0.db", "schema", address(0)], check=True)
     else:
         subprocess.run(["ovsdb-tool", "join-cluster", f"{number}.db", "KV", address(number), address(0)], check=True)
-    return subprocess.Popen(["/usr/sbin/ovsdb-server", "-voff", f"--remote=punix:{number}.sock", f"{number}.db"])
+    return subprocess.Popen(["/usr/sbin/ovsdb-server", "-vconsole:off", "-vsyslog:off", f"--log-file={number}.log",
+                             f"--remote=punix:{number}.sock", f"{number}.db"])
 
 
 def client(*args):
@@ -39,7 +40,11 @@ def count_rows_after_one_insert(followers):
         follower.send_signal(signal.SIGCONT)
 
     print("the reply to the insert:", insert.communicate()[0].decode().strip())
-    return len(json.loads(transact({"op": "select", "where": []}).communicate()[0])[0]["rows"])
+    reply = transact({"op": "select", "where": []}).communicate()[0]
+    if not reply:
+        subprocess.run(["tail", "-n", "40", "0.log", "1.log", "2.log"])
+        sys.exit("server 0 did not answer within a minute; the servers' logs are above")
+    return len(json.loads(reply)[0]["rows"])
 
 
 with tempfile.TemporaryDirectory() as directory:
