@@ -175,6 +175,17 @@ func TestTearWritesIsAnOutcomeOfAPowerLoss(t *testing.T) {
 	}
 }
 
+// createLog creates the file "a" with the durable content "old", and appends to it without a sync.
+func createLog(t *testing.T, d *Disk, unsynced []string) *File {
+	f := create(t, d, "a")
+	f.Write(0, []byte("old"), nil)
+	f.Sync()
+	for _, data := range unsynced {
+		f.Write(f.Size(), []byte(data), nil)
+	}
+	return f
+}
+
 func TestTearWritesSkipsPadding(t *testing.T) {
 	zeros := strings.Repeat("\x00", sectorSize)
 	for name, c := range map[string]struct {
@@ -186,14 +197,7 @@ func TestTearWritesSkipsPadding(t *testing.T) {
 		"without a record":      {[]string{zeros}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			change := func(d *Disk) {
-				f := create(t, d, "a")
-				f.Write(0, []byte("old"), nil)
-				f.Sync()
-				for _, data := range c.unsynced {
-					f.Write(f.Size(), []byte(data), nil)
-				}
-			}
+			change := func(d *Disk) { createLog(t, d, c.unsynced) }
 			d := New()
 			change(d)
 			losses := d.TearWrites(TearLastSector)
@@ -224,12 +228,7 @@ func TestShapesOfTears(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			change := func(d *Disk) {
-				f := create(t, d, "a")
-				f.Write(0, []byte("old"), nil)
-				f.Sync()
-				for _, data := range c.unsynced {
-					f.Write(f.Size(), []byte(data), nil)
-				}
+				f := createLog(t, d, c.unsynced)
 				f.Resize(max(c.resize, f.Size()), nil)
 			}
 			d := New()

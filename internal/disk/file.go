@@ -108,6 +108,9 @@ func (f *File) IsDir() bool { return f.entries != nil }
 // Size returns the length that a process sees.
 func (f *File) Size() int64 { return f.length }
 
+// DurableSize returns the length as of the latest sync or power loss.
+func (f *File) DurableSize() int64 { return f.durableLength }
+
 // Space returns the number of bytes that the file takes: its pages except for holes, and one for its name.
 func (f *File) Space() int64 { return int64(1+len(f.cached)) * PageSize }
 

@@ -45,6 +45,16 @@ func (m *Machine) losePower(damage func(*disk.Disk) []disk.Loss) []disk.Loss {
 	return damage(m.files.disk)
 }
 
+// DurableSizes returns the [disk.File.DurableSize] of each file, by path.
+func (m *Machine) DurableSizes() map[string]int64 {
+	defer m.lock()()
+	sizes := map[string]int64{}
+	for path, f := range m.files.disk.All() {
+		sizes[path] = f.DurableSize()
+	}
+	return sizes
+}
+
 // Wipe gives the machine an empty disk, and reboots it. The machine must not have a running process.
 func (m *Machine) Wipe() {
 	defer m.lock()()

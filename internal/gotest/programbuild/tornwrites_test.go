@@ -156,6 +156,8 @@ func TestTornRecords(t *testing.T) {
 		"a separate header becomes zeros":       {2, 1000, []string{"SPLIT=1"}, "ZEROS=1"},
 		"the file ends after a separate header": {3, 1000, []string{"SPLIT=1"}, "SHORT=1"},
 		"the file ends within a write":          {3, disk.PageSize, nil, "SHORT=1"},
+		"the file ends within a medium record":  {3, 1000, nil, "SHORT=1"},
+		"the file ends within a small record":   {3, 16, nil, "SHORT=1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run := func(env []string) *rules.Result {

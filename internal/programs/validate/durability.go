@@ -3,6 +3,7 @@ package validate
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/raftcheck/raftcheck/checker"
@@ -120,10 +121,14 @@ const (
 // crashInSync writes a key, and tears the server's unsynced writes in its nth fsync, if it gets that far.
 func (v *Validator) crashInSync(client *workload.Client, s *servers.Server, nth int, shape disk.Tear) crashOutcome {
 	writable := v.awaitRecovery(client)
-	v.sim.Sleep(v.cluster.Election / commitsPerElection) // A follower may still be syncing the previous write.
+	v.awaitFollowers()
 
-	restore := client.UseValueSize(v.tornValueSize(shape))
+	valueSize := v.tornValueSize(shape)
+	restore := client.UseValueSize(valueSize)
 	defer restore()
+	if shape == disk.TearLength && valueSize < disk.PageSize {
+		v.fillPage(client, s, writable)
+	}
 
 	instance := s.Instance()
 	s.SetTear(shape)
@@ -141,6 +146,43 @@ func (v *Validator) crashInSync(client *workload.Client, s *servers.Server, nth 
 		return storedWrite
 	}
 	return missedWrite
+}
+
+// awaitFollowers gives all servers time to sync a write that a majority has acknowledged.
+func (v *Validator) awaitFollowers() { v.sim.Sleep(v.cluster.Election / commitsPerElection) }
+
+// fillPage writes keys until the next record in a server's log will span two pages. A power loss cannot cut short a
+// record that was appended in one write, unless it does.
+func (v *Validator) fillPage(client *workload.Client, s *servers.Server, writable int) {
+	const minRecordBytes = 16
+	for range disk.PageSize / minRecordBytes {
+		before := s.Machine.DurableSizes()
+		_, acknowledged := client.PutFreshKey(writable)
+		v.awaitFollowers()
+		if !acknowledged || !needsPadding(before, s.Machine.DurableSizes()) {
+			return
+		}
+	}
+}
+
+// needsPadding reports whether a log's next record will fit into its last page, while a later one would not. The
+// arguments are the sizes of the files before and after a write, and the log is the file that has grown the most.
+func needsPadding(before, after map[string]int64) bool {
+	var logBytes, recordBytes int64
+	for _, path := range slices.Sorted(maps.Keys(after)) {
+		oldSize, existed := before[path]
+		if growth := after[path] - oldSize; existed && growth > recordBytes {
+			logBytes = after[path]
+			recordBytes = growth
+		}
+	}
+	if recordBytes == 0 { // The log is preallocated or was just compacted, or each record has its own file.
+		return false
+	}
+
+	room := disk.PageSize - logBytes%disk.PageSize
+	isAligned := disk.PageSize%recordBytes == 0 && room%recordBytes == 0 // No record of this size spans two pages.
+	return recordBytes <= room && !isAligned
 }
 
 // canKillAfterWrite reports whether the client can read and write, and the program's quorums are majorities.
@@ -186,7 +228,7 @@ func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) (
 }
 
 // killMinority kills a minority of a cluster that has recovered, and returns a server of the majority that then accepts
-// writes. If there is none although the program must tolerate the loss, the run fails.
+// writes. The run fails if the program must tolerate losing that minority, but no server accepts a write.
 func (v *Validator) killMinority(client *workload.Client, minority, majority []int) (writable int, ok bool) {
 	for _, server := range minority {
 		v.faults.Kill(server)

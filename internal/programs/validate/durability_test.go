@@ -35,3 +35,21 @@ func TestTearsAreCombinedWithClusterSizes(t *testing.T) {
 		}
 	}
 }
+
+func TestNeedsPadding(t *testing.T) {
+	type sizes = map[string]int64
+	for name, c := range map[string]struct {
+		before, after sizes
+		want          bool
+	}{
+		"the next record fits":         {sizes{"log": 100}, sizes{"log": 200}, true},
+		"it ends with the page":        {sizes{"log": 3896}, sizes{"log": 3996}, true},
+		"it spans two pages":           {sizes{"log": 3897}, sizes{"log": 3997}, false},
+		"an index grows too":           {sizes{"index": 0, "log": 3900}, sizes{"index": 12, "log": 4000}, false},
+		"the log is preallocated":      {sizes{"log": 1000}, sizes{"log": 1000}, false},
+		"each record has its own file": {sizes{"1": 100}, sizes{"1": 100, "2": 100}, false},
+		"records are whole sectors":    {sizes{"log": 512}, sizes{"log": 1024}, false},
+	} {
+		require.Equal(t, c.want, needsPadding(c.before, c.after), name)
+	}
+}
