@@ -84,6 +84,11 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 			o.Run.Failure.Property)
 	case isChanged:
 		return cli.Passed, "PASSED with these changes to the run, which does not mean that the bug is fixed."
+	case o.Run.NotReached != "" && (len(o.Doubts) > 0 || !o.IsFixed()) && r.unshrunkDir() != "":
+		// A crash ends its run, so shrinking can remove steps that only a run without the crash needs.
+		return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the replay passes, but misses its target state: %s.\n"+
+			"The shrunk schedule may be too short for that. To check your fix, replay the original failure in %s.",
+			o.Run.NotReached, r.unshrunkDir())
 	case len(o.Doubts) > 0:
 		return cli.NotChecked, "INCONCLUSIVE: the replay passes, but this may only hide the bug:\n  " +
 			strings.Join(o.Doubts, "\n  ") + "\nUndo that and replay again, or run the whole test."
@@ -163,6 +168,18 @@ func (r *replay) suggestShrunk() string {
 		return ""
 	}
 	return fmt.Sprintf("\nThe same failure in %s has fewer faults, so replaying that may be faster.", dir)
+}
+
+// unshrunkDir returns the directory of the failure that this one was shrunk from, or "" if there is none.
+func (r *replay) unshrunkDir() string {
+	if filepath.Base(r.request.Dir) != runfile.ShrunkDir {
+		return ""
+	}
+	dir := filepath.Dir(r.request.Dir)
+	if _, err := saved.Read(dir); err != nil {
+		return ""
+	}
+	return dir
 }
 
 // describeParts returns a phrase for each of some keys of [saved.Failure.Test].

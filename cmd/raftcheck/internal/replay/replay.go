@@ -166,7 +166,7 @@ func (r *replay) execute(ctx context.Context, debug *debugger.Request, stderr io
 
 // progress returns a function that says what the front end is doing.
 func (r *replay) progress() func() string {
-	text := "building your code"
+	text := "building and starting your code"
 	return func() string {
 		if activity, err := r.request.Activity(); err == nil {
 			text = activity.String()

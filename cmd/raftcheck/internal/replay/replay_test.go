@@ -40,7 +40,7 @@ func TestOnlyFilesWithOutputAreNamed(t *testing.T) {
 func TestProgress(t *testing.T) {
 	r := replay{request: saved.Request{ActivityPath: filepath.Join(t.TempDir(), "activity")}}
 	describe := r.progress()
-	require.Equal(t, "building your code", describe())
+	require.Equal(t, "building and starting your code", describe())
 	r.request.Observe(results.Activity{Seed: 7, Virtual: time.Second, Phase: results.Varying, Variation: 3})
 	require.Equal(t, "variation 3 of seed 7 at 1.0s of virtual time", describe())
 }

@@ -58,6 +58,28 @@ func TestAdviceLeavesTimeForSlowRuns(t *testing.T) {
 	}
 }
 
+func TestTooShortScheduleRefersToTheOriginalFailure(t *testing.T) {
+	t.Chdir(t.TempDir())
+	f := &saved.Failure{
+		Origin: saved.Origin{FrontEnd: saved.Node}, Tasks: []string{"a/B"}, Suite: "a", Scenario: "B",
+		Property: rules.NoPanic,
+	}
+	require.NoError(t, runfile.WriteDir("whole", map[string][]byte{runfile.ReplayName: f.Encode()}))
+	verdict := func(dir string, now saved.Counts, doubts ...string) string {
+		r := replay{failure: f, request: saved.Request{Dir: dir}}
+		_, text := r.verdict(&saved.Outcome{
+			Run: results.Run{NotReached: "no snapshot"}, Before: saved.Counts{Failed: 20}, Now: now, Doubts: doubts,
+		})
+		return text
+	}
+
+	missed := saved.Counts{Unchecked: 20}
+	require.Regexp(t, "^INCONCLUSIVE.*no snapshot.\n.*failure in whole.$", verdict("whole/shrunk", missed, "x"))
+	require.Contains(t, verdict("whole", missed, "x"), "may only hide the bug")
+	require.Contains(t, verdict("copy/shrunk", missed, "x"), "may only hide the bug")
+	require.Regexp(t, "^FIXED", verdict("whole/shrunk", saved.Counts{Passed: 20}))
+}
+
 func TestDownloadedCodeDoesNotRun(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, results.Append("download"))
