@@ -212,6 +212,8 @@ func TestTearWritesSkipsPadding(t *testing.T) {
 
 func TestShapesOfTears(t *testing.T) {
 	page := strings.Repeat("x", PageSize-len("old"))
+	sector := strings.Repeat("x", sectorSize-len("old"))
+	zeros := strings.Repeat(".", len(sector))
 	for name, c := range map[string]struct {
 		shape    Tear
 		resize   int64 // the length after the writes, or 0 to keep it
@@ -219,6 +221,7 @@ func TestShapesOfTears(t *testing.T) {
 		want     string
 	}{
 		"the header survives":      {TearLastSector, 0, []string{"head", "body"}, "head...."},
+		"the end survives":         {TearFirstSector, 0, []string{sector + "end"}, zeros + "end"},
 		"the header becomes zeros": {TearAllData, 0, []string{"head", "body"}, "........"},
 		"the file ends at a write": {TearLength, 0, []string{"head", "body"}, "head"},
 		"the file ends at a page":  {TearLength, 0, []string{page + "yz", "next"}, page},

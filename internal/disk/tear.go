@@ -10,6 +10,8 @@ const (
 	NoTear Tear = iota
 	// TearLastSector loses the last sector that has changed, so a long record keeps its header.
 	TearLastSector
+	// TearFirstSector loses the first sector that has changed, so a long record keeps its end.
+	TearFirstSector
 	// TearAllData loses all data but keeps the length, so an appended record becomes zeros.
 	TearAllData
 	// TearLength ends the file within the appended data. A length only becomes durable at the end of a page or of a
@@ -36,6 +38,8 @@ func (f *File) tear(shape Tear) {
 	switch shape {
 	case TearLastSector:
 		f.tearSector(last)
+	case TearFirstSector:
+		f.tearSector(slices.IndexFunc(f.writes, func(w write) bool { return !w.tail && !f.durable.has(w.at, w.data) }))
 	case TearAllData:
 		f.markTorn(0, func(w write) bool { return w.data != nil })
 	case TearLength:

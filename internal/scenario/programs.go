@@ -89,8 +89,8 @@ const DurableRetries sim.Guarantee = "durable-retries"
 // once, and a different majority restarts first.
 const Durability sim.Guarantee = "durability"
 
-// TornWrites is like [Durability] for a write that follows the recovery from a torn write. It finds a server that
-// appends to its log after an incomplete record, and so cannot read the new records at its next start.
+// TornWrites is like [Durability] for the writes before and after a torn write. It finds a server whose recovery
+// discards too much, accepts the incomplete record, or leaves it in front of later records.
 const TornWrites sim.Guarantee = "torn-writes"
 
 // ProgramGuarantees are those that the probe of a program can check. For [sim.Spare], servers that are down or

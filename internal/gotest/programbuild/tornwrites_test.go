@@ -67,19 +67,40 @@ func replaceInFile(t *testing.T, path, old, edited string) {
 	require.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(data), old, edited, 1)), 0o666))
 }
 
-// buildKVD compiles the tutorial's server without its deliberate bug. The variable KEEP or EXIT in its environment
-// makes it mishandle a torn record, and with HEADER it only removes one that has become zeros. With ZEROS it
-// removes all but those, and with SHORT all but those that the end of the file cuts short.
+// mishandleTornRecord is C++ with one recovery bug for each of several environment variables. A break leaves the
+// damaged record in the log.
+const mishandleTornRecord = `
+	bool hasZeros = line.find('\0') != line.npos;
+	bool hasEnd = valid + line.size() < data.size();
+	if (getenv("KEEP")) break;
+	if (getenv("HEADER") && data[valid]) break;
+	if (getenv("ZEROS") && !data[valid] && !hasEnd) break;
+	if (getenv("HOLE") && hasEnd) break;
+	if (getenv("SHORT") && !hasZeros) break;
+	if (getenv("SHORT_HEADER") && !hasZeros && line.size() < 4) break;
+	if (getenv("EXIT")) errx(1, "torn record");
+	if (getenv("WIPE")) {
+		valid = 0;
+		records.clear();
+	}
+	if (getenv("DROP") && !records.empty()) {
+		valid -= encode(records.back()).size();
+		records.pop_back();
+	}
+	if (getenv("ACCEPT") && record.find(" PUT ") < record.find('\0')) {
+		append(record);
+		records.push_back(record);
+	}
+`
+
+// buildKVD compiles the tutorial's server without its deliberate bug, and with the snippets above.
 func buildKVD(t *testing.T) (path string) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
 	wal := filepath.Join(dir, "wal.h")
 	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
 		"if (buffer.empty()) return;"+syncMetadata+writeHeader+"write_buffer();")
-	replaceInFile(t, wal, "check(ftruncate", `if (getenv("KEEP") || (getenv("HEADER") && data[valid])) break;
-		if (getenv("ZEROS") && !data[valid]) break;
-		if (getenv("SHORT") && line.find('\0') == line.npos) break;
-		if (getenv("EXIT")) errx(1, "torn record"); check(ftruncate`)
+	replaceInFile(t, wal, "check(ftruncate", mishandleTornRecord+"check(ftruncate")
 	replaceInFile(t, filepath.Join(dir, "main.cc"), "std::replace(", skipLongValues+"std::replace(")
 
 	path = filepath.Join(dir, "kvd")
@@ -120,15 +141,9 @@ func TestTornRecords(t *testing.T) {
 		require.Nil(t, r.Failure)
 		require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
 	})
-	t.Run("the check does not count if one log stays intact", func(t *testing.T) {
-		p := correct
-		p.Env = func(n programiface.Node) []string {
-			if n.Number == 1 {
-				return []string{"META=4", "LARGE=1"}
-			}
-			return nil
-		}
-		r := runScenario(t, p, "PowerLosses", 2) // The metadata is large enough to contain the value.
+	t.Run("the check does not count if the log stays intact", func(t *testing.T) {
+		p := withEnv("META=4", "LARGE=1") // The metadata is large enough to contain the value.
+		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, p)
 		require.Nil(t, r.Failure)
 		require.Zero(t, r.Guarantees[string(scenario.TornWrites)])
 	})
@@ -140,6 +155,7 @@ func TestTornRecords(t *testing.T) {
 			}
 			r := storeRun{seed: 1, steps: probeTornWrites}.on(t, withEnv(env...))
 			require.Equal(t, map[string]int{string(scenario.TornWrites): want}, r.Guarantees, status)
+			require.Equal(t, status == "200 OK", r.Failure != nil, "%s: %v", status, r.Failure)
 		}
 	})
 	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
@@ -153,11 +169,16 @@ func TestTornRecords(t *testing.T) {
 		env       []string
 		bug       string
 	}{
-		"a separate header becomes zeros":       {2, 1000, []string{"SPLIT=1"}, "ZEROS=1"},
-		"the file ends after a separate header": {3, 1000, []string{"SPLIT=1"}, "SHORT=1"},
-		"the file ends within a write":          {3, disk.PageSize, nil, "SHORT=1"},
-		"the file ends within a medium record":  {3, 1000, nil, "SHORT=1"},
-		"the file ends within a small record":   {3, 16, nil, "SHORT=1"},
+		"a separate header becomes zeros":         {2, 1000, []string{"SPLIT=1"}, "ZEROS=1"},
+		"the file ends after a separate header":   {1, 1000, []string{"SPLIT=1"}, "SHORT=1"},
+		"the file ends within a large record":     {1, disk.PageSize, nil, "SHORT=1"},
+		"the file ends within a medium record":    {2, 1000, nil, "SHORT=1"},
+		"the file ends within a small record":     {1, 16, nil, "SHORT=1"},
+		"the file ends within a header":           {3, 1000, nil, "SHORT_HEADER=1"},
+		"the record keeps its end":                {4, 1000, nil, "HOLE=1"},
+		"the server discards its whole log":       {1, 1000, []string{"META=1"}, "WIPE=1"},
+		"the server discards one record too many": {3, 1000, nil, "DROP=1"},
+		"the server accepts the damaged record":   {5, 1000, nil, "ACCEPT=1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run := func(env []string) *rules.Result {

@@ -6,6 +6,9 @@
 //	validator.go     the validator, and the checks at the end of every scenario
 //	formation.go     the cluster forms before the first fault
 //	availability.go  the probe: all servers recover, and any majority is available
+//	durability.go    an acknowledged write survives a kill of its majority
+//	tornwrites.go    recovery from a torn write keeps the earlier and later ones
+//	padding.go       fills a log up to a page boundary, where a write can be cut short
 //	copies.go        reads keys back, and compares the servers' local copies
 //	watches.go       watches deliver old and new writes
 //	corruption.go    a server with a corrupt file serves no wrong data

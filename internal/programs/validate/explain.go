@@ -184,8 +184,9 @@ func (v *Validator) describeTornWrites(r *rules.Result) []string {
 	if torn == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("before this write, power losses had left a torn write on servers %v. "+
-		"Unless recovery removes an incomplete record, it can hide the records that are appended later", torn)}
+	return []string{fmt.Sprintf("power losses had left a torn write on servers %v. "+
+		"Recovery must keep all records before an incomplete one, and remove that one so that it hides no later "+
+		"records", torn)}
 }
 
 // lossesToQuote chooses among the power losses of a server between a time and a failure. A server that does not start
