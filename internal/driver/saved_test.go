@@ -278,3 +278,14 @@ func TestReplayMustStillTearWrites(t *testing.T) {
 	audit.add(complete)
 	require.Empty(t, audit.result())
 }
+
+func TestReplayMustStillSendSnapshots(t *testing.T) {
+	s, r, f := savedTask(t)
+	r.Program = &rules.ProgramEvidence{Snapshots: 1}
+	f.Conditions = s.conditions(r)
+	require.Empty(t, s.newAudit(f, r).result())
+
+	r.Program = &rules.ProgramEvidence{}
+	doubts := s.newAudit(f, r).result()
+	require.Equal(t, []string{"no run completes these operations anymore: snapshot transfer"}, doubts)
+}

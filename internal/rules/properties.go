@@ -28,6 +28,11 @@ type Property string
 // Class returns the class of the property, or "" if the property is unknown.
 func (p Property) Class() Class { return properties[p].class }
 
+// IsCrashOrHang reports whether a violation means that a server stopped working, rather than that it gave wrong data.
+func (p Property) IsCrashOrHang() bool {
+	return p.Class() == Contract || p.Class() == Liveness || p == Recovery
+}
+
 // Claim explains the property in one sentence and says where it is defined. It returns "" for an
 // unknown property.
 func (p Property) Claim() string { return properties[p].claim }

@@ -51,13 +51,9 @@ func mayHavePrevented(failed results.Run, p rules.Precondition) bool {
 	case rules.ReceivedSnapshot, rules.ChangedMembers:
 		// These can still be met after the faults, and even after the cluster answers again: a follower that forwards
 		// requests may be waiting for its first snapshot when the leader crashes while sending it.
-		return failed.EndedEarly || failed.Failure != nil && isCrashOrHang(failed.Failure.Property)
+		return failed.EndedEarly || failed.Failure != nil && failed.Failure.Property.IsCrashOrHang()
 	}
 	return failed.EndedEarly
-}
-
-func isCrashOrHang(p rules.Property) bool {
-	return p.Class() == rules.Contract || p.Class() == rules.Liveness || p == rules.Recovery
 }
 
 // NotReachedBy returns why a run has missed the target state of the failure, or "" if it has not. A shrunk schedule may
@@ -73,7 +69,7 @@ func (f *Failure) NotReachedBy(r results.Run) string {
 }
 
 // Operations returns the kinds of operations that the clients and the administrator have completed in a run. The
-// check of torn writes counts as one, because an edit to the program can keep it from completing.
+// check of torn writes and snapshot transfers count too, because an edit to the program can turn them off.
 func Operations(r results.Run) []string {
 	kinds := slices.Clone(r.Kinds)
 	if r.Guarantees[string(scenario.TornWrites)] > 0 {
@@ -81,6 +77,9 @@ func Operations(r results.Run) []string {
 	}
 	if r.Program == nil {
 		return kinds
+	}
+	if r.Program.Snapshots > 0 {
+		kinds = append(kinds, "snapshot transfer")
 	}
 	if r.Program.Watched > 0 {
 		kinds = append(kinds, "watch")

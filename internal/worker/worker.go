@@ -7,6 +7,7 @@ import (
 	"iter"
 	"os"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -165,12 +166,14 @@ func (w Worker) shrink(o Options, e Execution) *Shrunk {
 		Failure:     *e.Run.Failure,
 		IsOutOfTime: func() bool { return time.Since(began) > cmp.Or(w.searchTime, defaultShrinkTime) },
 		Fails: func(candidate scenario.Scenario) *rules.Result {
-			if w.Implementation.Supports(candidate.Size()) {
-				if r := execute(candidate, withoutContents).Result; w.isSameFailure(e.Run, r.Failure) {
-					return r
-				}
+			if !w.Implementation.Supports(candidate.Size()) {
+				return nil
 			}
-			return nil
+			r := execute(candidate, withoutContents).Result
+			if !w.isSameFailure(e.Run, r.Failure) || dropsSnapshotTarget(e.Result, r) {
+				return nil
+			}
+			return r
 		},
 	})
 
@@ -187,6 +190,13 @@ func (w Worker) shrink(o Options, e Execution) *Shrunk {
 	}
 	smaller.Took = time.Since(began)
 	return smaller
+}
+
+// dropsSnapshotTarget reports whether a run was still waiting for its first snapshot when a server crashed, while a
+// smaller one expects none. Sending the snapshot may be what crashes, so turning snapshots off would look like a fix.
+func dropsSnapshotTarget(whole, smaller *rules.Result) bool {
+	awaitsSnapshot := func(r *rules.Result) bool { return slices.Contains(r.Unmet, rules.ReceivedSnapshot) }
+	return whole.Failure.Property.IsCrashOrHang() && awaitsSnapshot(whole) && !awaitsSnapshot(smaller)
 }
 
 // These name the last argument of [Worker.Execute].

@@ -57,3 +57,14 @@ func TestShrinkingKeepsTheSameFailure(t *testing.T) {
 	require.NotNil(t, w.shrink(Options{}, w.Execute(Options{}, seed, false)).Run)
 	require.Equal(t, map[string]bool{"the bug": true, "another bug": false, "a known issue": false}, isKept)
 }
+
+func TestShrunkCrashStillAimsAtASnapshot(t *testing.T) {
+	result := func(p rules.Property, unmet ...rules.Precondition) *rules.Result {
+		return &rules.Result{Failure: &rules.Failure{Property: p}, Unmet: unmet}
+	}
+	waiting := result(rules.NoPanic, rules.ReceivedSnapshot)
+	require.True(t, dropsSnapshotTarget(waiting, result(rules.NoPanic)))
+	require.False(t, dropsSnapshotTarget(waiting, waiting))
+	require.False(t, dropsSnapshotTarget(result(rules.NoPanic), result(rules.NoPanic)))
+	require.False(t, dropsSnapshotTarget(result(rules.EqualCopies, rules.ReceivedSnapshot), result(rules.EqualCopies)))
+}

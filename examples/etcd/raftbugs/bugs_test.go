@@ -1,5 +1,5 @@
 // Package raftbugs reproduces bugs of etcd-io/raft 3.7.0 with nothing but its public API and the standard library. A
-// test passes as long as the library has the bug, and logs what went wrong.
+// reproduction passes as long as the library has the bug, and logs what went wrong.
 package raftbugs
 
 import (

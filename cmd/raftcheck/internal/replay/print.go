@@ -84,14 +84,9 @@ func (r *replay) verdict(o *saved.Outcome) (exit int, text string) {
 			o.Run.Failure.Property)
 	case isChanged:
 		return cli.Passed, "PASSED with these changes to the run, which does not mean that the bug is fixed."
-	case o.Run.NotReached != "" && (len(o.Doubts) > 0 || !o.IsFixed()) && r.unshrunkDir() != "":
-		// A crash ends its run, so shrinking can remove steps that only a run without the crash needs.
-		return cli.NotChecked, fmt.Sprintf("INCONCLUSIVE: the replay passes, but misses its target state: %s.\n"+
-			"The shrunk schedule may be too short for that. To check your fix, replay the original failure in %s.",
-			o.Run.NotReached, r.unshrunkDir())
 	case len(o.Doubts) > 0:
 		return cli.NotChecked, "INCONCLUSIVE: the replay passes, but this may only hide the bug:\n  " +
-			strings.Join(o.Doubts, "\n  ") + "\nUndo that and replay again, or run the whole test."
+			strings.Join(o.Doubts, "\n  ") + "\n" + r.adviseOnDoubts(o)
 	case o.IsFixed() && len(o.ChangedTest) > 0:
 		return cli.NotChecked, fmt.Sprintf("PASSES WITH A CHANGED TEST: %s, but you have changed:\n  %s\n"+
 			"If the bug was there, such as a wrong setting or a mistake in an adapter, you have fixed it.\n"+
@@ -125,6 +120,17 @@ func (r *replay) describeRate(o *saved.Outcome) string {
 			flagToMeasure(o), r.suggestShrunk())
 	}
 	return text
+}
+
+// adviseOnDoubts says how to get a verdict. A crash ends its run, so shrinking can remove steps that the run needs to
+// reach its target state once the crash is fixed.
+func (r *replay) adviseOnDoubts(o *saved.Outcome) string {
+	dir := r.unshrunkDir()
+	if dir == "" || o.Now.Unchecked == 0 {
+		return "Undo that and replay again, or run the whole test."
+	}
+	return fmt.Sprintf("A shrunk schedule can be too short to reach its target state, "+
+		"so replay the unshrunk failure in %s.", dir)
 }
 
 // advise says why passing runs do not confirm a fix, and what would.

@@ -65,19 +65,19 @@ func TestTooShortScheduleRefersToTheOriginalFailure(t *testing.T) {
 		Property: rules.NoPanic,
 	}
 	require.NoError(t, runfile.WriteDir("whole", map[string][]byte{runfile.ReplayName: f.Encode()}))
-	verdict := func(dir string, now saved.Counts, doubts ...string) string {
+	verdict := func(dir string, now saved.Counts) string {
 		r := replay{failure: f, request: saved.Request{Dir: dir}}
-		_, text := r.verdict(&saved.Outcome{
-			Run: results.Run{NotReached: "no snapshot"}, Before: saved.Counts{Failed: 20}, Now: now, Doubts: doubts,
-		})
+		exit, text := r.verdict(&saved.Outcome{Before: saved.Counts{Failed: 20}, Now: now, Doubts: []string{"a doubt"}})
+		require.Equal(t, cli.NotChecked, exit)
+		require.Contains(t, text, "a doubt")
 		return text
 	}
 
 	missed := saved.Counts{Unchecked: 20}
-	require.Regexp(t, "^INCONCLUSIVE.*no snapshot.\n.*failure in whole.$", verdict("whole/shrunk", missed, "x"))
-	require.Contains(t, verdict("whole", missed, "x"), "may only hide the bug")
-	require.Contains(t, verdict("copy/shrunk", missed, "x"), "may only hide the bug")
-	require.Regexp(t, "^FIXED", verdict("whole/shrunk", saved.Counts{Passed: 20}))
+	require.Contains(t, verdict("whole/shrunk", missed), "replay the unshrunk failure in whole.")
+	require.Contains(t, verdict("whole/shrunk", saved.Counts{Passed: 20}), "Undo that")
+	require.Contains(t, verdict("whole", missed), "Undo that")
+	require.Contains(t, verdict("copy/shrunk", missed), "Undo that")
 }
 
 func TestDownloadedCodeDoesNotRun(t *testing.T) {
