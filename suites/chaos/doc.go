@@ -58,7 +58,7 @@
 // A service has only the guarantees spare, late and speed. A whole program has spare, minorities (each server is cut
 // off once, and the others accept writes), retries (a forwarded write takes effect only once, although its reply is
 // lost), durable-retries (even if the other servers restart meanwhile), durability (a write survives if all servers are
-// killed right after its acknowledgement), torn-writes (even if each server has recovered from a torn write before) and
+// killed right after its acknowledgement), torn-writes (even if an earlier or later write to the log is torn) and
 // reconnects (a majority recovers from a silent connection). A file with an action or a guarantee for another kind of
 // system is an error.
 //

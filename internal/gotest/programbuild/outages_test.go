@@ -29,6 +29,15 @@ func TestMajorityMustWorkAfterAKill(t *testing.T) {
 	require.Nil(t, run.on(t, p).Failure)
 }
 
+func TestMajorityMustOutlastALongOutage(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
+	run := storeRun{servers: 3, seed: 1, steps: func(c *programs.Programs) {
+		c.Probe([]sim.Guarantee{scenario.Durability})
+	}}
+	r := run.on(t, prepare(t, threeServers("gives-up-on-peers")))
+	requireFailure(t, r, rules.ServiceLiveness, "accepted 5 writes in a row .* were unavailable")
+}
+
 func TestMissedLoadNeedsASnapshot(t *testing.T) {
 	testenv.Slow(t, "builds a whole program")
 	program := threeServers("")

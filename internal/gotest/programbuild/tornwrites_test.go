@@ -141,9 +141,15 @@ func TestTornRecords(t *testing.T) {
 		require.Nil(t, r.Failure)
 		require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
 	})
-	t.Run("the check does not count if the log stays intact", func(t *testing.T) {
-		p := withEnv("META=4", "LARGE=1") // The metadata is large enough to contain the value.
-		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, p)
+	t.Run("the check does not count if one log stays intact", func(t *testing.T) {
+		p := correct
+		p.Env = func(n programiface.Node) []string {
+			if n.Number == 1 {
+				return []string{"META=4", "LARGE=1"} // The metadata is large enough to contain the value.
+			}
+			return nil
+		}
+		r := storeRun{servers: 2, seed: 1, steps: probeTornWrites}.on(t, p) // Both servers are in each majority.
 		require.Nil(t, r.Failure)
 		require.Zero(t, r.Guarantees[string(scenario.TornWrites)])
 	})
@@ -155,7 +161,11 @@ func TestTornRecords(t *testing.T) {
 			}
 			r := storeRun{seed: 1, steps: probeTornWrites}.on(t, withEnv(env...))
 			require.Equal(t, map[string]int{string(scenario.TornWrites): want}, r.Guarantees, status)
-			require.Equal(t, status == "200 OK", r.Failure != nil, "%s: %v", status, r.Failure)
+			if status == "200 OK" {
+				requireFailure(t, r, rules.Linearizability, "")
+			} else {
+				require.Nil(t, r.Failure, status)
+			}
 		}
 	})
 	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
@@ -177,7 +187,7 @@ func TestTornRecords(t *testing.T) {
 		"the file ends within a header":           {3, 1000, nil, "SHORT_HEADER=1"},
 		"the record keeps its end":                {4, 1000, nil, "HOLE=1"},
 		"the server discards its whole log":       {1, 1000, []string{"META=1"}, "WIPE=1"},
-		"the server discards one record too many": {3, 1000, nil, "DROP=1"},
+		"the server discards one record too many": {3, 1000, []string{"META=1", "LARGE=1"}, "DROP=1"},
 		"the server accepts the damaged record":   {5, 1000, nil, "ACCEPT=1"},
 	} {
 		t.Run(name, func(t *testing.T) {

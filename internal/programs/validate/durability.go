@@ -3,11 +3,15 @@ package validate
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
+
+// longOutage exceeds the time after which most programs declare a silent peer dead.
+const longOutage = 30 * time.Second
 
 // checkDurability checks [scenario.Durability]. It produces a history in which a lost write would show, and leaves
 // that verdict to the linearizability check.
@@ -24,7 +28,11 @@ func (v *Validator) checkDurability(client *workload.Client) {
 	const minRounds = 3
 	kinds := kindsOfWrites(client)
 	for round := range max(minRounds, len(kinds)) {
-		checked := v.killAfterWrite(client, kinds[round%len(kinds)])
+		var outage time.Duration
+		if round == 0 {
+			outage = longOutage
+		}
+		checked := v.killAfterWrite(client, kinds[round%len(kinds)], outage)
 		if checked {
 			v.sim.CountGuarantee(scenario.Durability)
 		}
@@ -59,10 +67,10 @@ func (v *Validator) chooseQuorums() quorums {
 }
 
 // killAfterWrite writes at one majority, kills it right after the acknowledgement, and reads at another. It reports
-// whether the read was answered.
-func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind) (checked bool) {
+// whether the read was answered. The other servers are down for the time of outage before the write.
+func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind, outage time.Duration) (checked bool) {
 	q := v.chooseQuorums()
-	writable, ok := v.killMinority(client, q)
+	writable, ok := v.killMinority(client, q, outage)
 	if !ok {
 		return false
 	}
@@ -100,11 +108,14 @@ func (v *Validator) readAtAny(client *workload.Client, among []int, key string) 
 	return read, answered
 }
 
-// killMinority kills a minority of a cluster that has recovered, and returns a server of the majority that then accepts
-// writes. The run fails if the program must tolerate losing that minority, but no server accepts a write.
-func (v *Validator) killMinority(client *workload.Client, q quorums) (writable int, ok bool) {
+// killMinority kills a minority of a cluster that has recovered, lets the outage pass, and returns a server that
+// then accepts writes. The run fails if the program must tolerate losing that minority, but no server accepts a write.
+func (v *Validator) killMinority(client *workload.Client, q quorums, outage time.Duration) (writable int, ok bool) {
 	for _, server := range q.minority {
 		v.faults.Kill(server)
+	}
+	if outage > 0 && len(q.minority) > 0 {
+		v.sim.Sleep(outage)
 	}
 
 	allKilled := !slices.ContainsFunc(q.minority, v.sim.IsUp) // The simulator may have omitted a kill.

@@ -168,16 +168,16 @@ func (v *Validator) describeLosses(r *rules.Result) []string {
 	return append(lostContents, others...)
 }
 
-// describeTornWrites names the servers that had a torn write before the write that a client has missed.
+// describeTornWrites names the servers that had a torn write before a client missed a write.
 func (v *Validator) describeTornWrites(r *rules.Result) []string {
 	if !isHistoryFailure(r) {
 		return nil
 	}
 
-	writtenAt := v.scopeOf(r).from
+	missedAt := v.scopeOf(r).to
 	var torn []int
 	for server, losses := range v.losses() {
-		if slices.ContainsFunc(losses, func(l servers.Loss) bool { return l.IsTorn && l.At < writtenAt }) {
+		if slices.ContainsFunc(losses, func(l servers.Loss) bool { return l.IsTorn && l.At < missedAt }) {
 			torn = append(torn, server)
 		}
 	}

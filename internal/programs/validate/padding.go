@@ -21,18 +21,22 @@ const (
 type padding struct {
 	nextValueBytes int // at most maxValueBytes
 
-	maxValueBytes int // the value size of the record that will span the boundary, or 0 for a short value
-	wantedRoom    int // the bytes of that record that should precede the boundary
-	largestRecord int // the bytes that a value of maxValueBytes adds to the log
-	writtenBytes  int // the growth of the log so far
+	maxValueBytes int  // the value size of the record that will span the boundary, or 0 for a short value
+	inHeader      bool // The boundary should be in that record's header instead of in its value.
+	largestRecord int  // the bytes that a value of maxValueBytes adds to the log
+	writtenBytes  int  // the growth of the log so far
 }
 
 func newPadding(valueBytes int, inHeader bool) *padding {
-	p := &padding{nextValueBytes: valueBytes, maxValueBytes: valueBytes, wantedRoom: cutHeaderBytes}
-	if !inHeader {
-		p.wantedRoom = max(cutHeaderBytes, valueBytes/2)
+	return &padding{nextValueBytes: valueBytes, maxValueBytes: valueBytes, inHeader: inHeader}
+}
+
+// wantedRoom returns how many bytes of the last record should precede the boundary. A value usually ends its record.
+func (p *padding) wantedRoom() int {
+	if p.inHeader {
+		return cutHeaderBytes
 	}
-	return p
+	return max(p.largestRecord-p.maxValueBytes/2, p.largestRecord/2)
 }
 
 // record takes the sizes of the files before and after a write of nextValueBytes. It reports whether another write is
@@ -50,7 +54,7 @@ func (p *padding) record(before, after map[string]int64) (needsMore bool) {
 
 	// Divide the gap evenly, so that each record only has to correct a small error of the previous one.
 	room := disk.PageSize - logBytes%disk.PageSize
-	gap := room - p.wantedRoom
+	gap := room - p.wantedRoom()
 	records := max(1, (gap+p.largestRecord-1)/p.largestRecord)
 	valueBytes := p.valueSizeFor(gap/records, recordBytes)
 

@@ -2,9 +2,9 @@ package validate
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
@@ -12,13 +12,13 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
-// A tear is a way to damage the last record of a log. The zero value leaves it intact.
+// A tear is a way to damage the last record of a log.
 type tear struct {
 	shape    disk.Tear
 	inHeader bool // With [disk.TearLength], the file ends in the record's first bytes instead of in its value.
 }
 
-// tears has a prime length, so that the seeds combine each tear with each cluster size.
+// tears has a prime length, so that the seeds combine each tear with each of up to four cluster sizes.
 var tears = []tear{
 	{shape: disk.TearLastSector},
 	{shape: disk.TearLength},
@@ -39,8 +39,10 @@ type tornWriteCheck struct {
 	*Validator
 	client  *workload.Client
 	quorums quorums
-	// logSync says which fsync of a write appends to the log, counting from 1. It has an entry for each shared server.
-	logSync map[int]int
+	// logSyncs are the fsyncs of a write that may belong to the log, in ascending order and counting from 1.
+	logSyncs []int
+	// needsAllPeers means that the readers have not answered on their own.
+	needsAllPeers bool
 	// isComplete means that every step so far has had its intended effect, without which a pass is no evidence.
 	isComplete bool
 }
@@ -54,23 +56,28 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	v.workload.PauseClients()
 	defer v.workload.ResumeClients()
 
-	c := &tornWriteCheck{Validator: v, client: client, quorums: v.chooseQuorums(), logSync: map[int]int{}}
+	c := &tornWriteCheck{Validator: v, client: client, quorums: v.chooseQuorums(), isComplete: true}
 	first, second := chooseTears(v.sim.Seed())
-	c.isComplete = true
 	for _, server := range c.quorums.shared {
-		foundLog := c.tearEachSync(server, first)
-		c.isComplete = c.isComplete && foundLog
+		c.tearEachSync(server, first)
 	}
 
 	// The write of each round follows the previous tear, and precedes the round's own. Recovery must keep both kinds.
-	for _, t := range []tear{first, second, {}} {
-		v.awaitRecovery(client)
-		checked := c.runRound(t)
-		c.isComplete = c.isComplete && checked
+	c.tearLog(first)
+	c.tearLog(second)
+	if c.needsAllPeers { // A loss then only shows if no log is intact.
+		for _, server := range v.cluster.MemberIDs() {
+			c.tearEachSync(server, first)
+		}
 	}
+	c.runLastRound()
+
 	c.countIfComplete()
 	v.awaitRecovery(client)
 }
+
+// expect records whether a step has had its intended effect.
+func (c *tornWriteCheck) expect(hadEffect bool) { c.isComplete = c.isComplete && hadEffect }
 
 func (c *tornWriteCheck) countIfComplete() {
 	if c.isComplete {
@@ -79,89 +86,118 @@ func (c *tornWriteCheck) countIfComplete() {
 }
 
 // tearEachSync makes a server lose power in each of the first fsyncs of a write in turn, because it may sync other
-// files before its log. It sets logSync, and reports whether it has covered all fsyncs and found one for the log.
-func (c *tornWriteCheck) tearEachSync(server int, t tear) (foundLog bool) {
+// files before its log. It adds to logSyncs.
+func (c *tornWriteCheck) tearEachSync(server int, t tear) {
 	const maxSyncs = 4 // a file of metadata, its directory, the log, and an attempt that finds no further fsync
-	var candidates []int
 	coveredAll := false
+	foundLog := false
 	for nth := 1; nth <= maxSyncs; nth++ {
 		writable := c.awaitRecovery(c.client)
 		c.awaitFollowers()
 
 		syncsBefore := c.sim.Saves(server)
-		w := c.tearWrite(writable, map[int]int{server: nth}, t)
+		w := c.tearWrite(writable, []int{server}, nth, t)
 		if !w.crashed {
 			coveredAll = w.acknowledged && c.sim.Saves(server) > syncsBefore
 			break
 		}
 		if w.isTorn {
-			candidates = append(candidates, nth)
+			foundLog = true
+			c.logSyncs = append(c.logSyncs, nth)
 		}
 	}
 
-	if len(candidates) == 0 {
-		c.logSync[server] = 1
-		return false
-	}
-	c.logSync[server] = candidates[c.sim.Rand.IntN(len(candidates))]
-	return coveredAll
+	slices.Sort(c.logSyncs)
+	c.logSyncs = slices.Compact(c.logSyncs)
+	c.expect(coveredAll && foundLog)
 }
 
-// runRound has one majority acknowledge a write, tears the next write, and reads both at the other majority. It
-// reports whether all of that has happened.
-func (c *tornWriteCheck) runRound(t tear) (checked bool) {
-	writable, ok := c.killMinority(c.client, c.quorums)
+// tearLog runs a round for each fsync that may belong to the log.
+func (c *tornWriteCheck) tearLog(t tear) {
+	for i, nth := range c.logSyncs {
+		if c.needsAllPeers {
+			return
+		}
+		w := c.runRound(nth, t)
+		if i > 0 && w.acknowledged { // The majority needed this server, so its log had an earlier fsync.
+			c.logSyncs = c.logSyncs[:i]
+			return
+		}
+		c.expect(w.isTorn)
+	}
+}
+
+// runRound has one majority acknowledge a write, tears the next write in its nth fsync, and reads both at the other
+// majority. It returns the zero value if it does not get as far as the second write.
+func (c *tornWriteCheck) runRound(nth int, t tear) tornWrite {
+	c.awaitRecovery(c.client)
+	writable, ok := c.killMinority(c.client, c.quorums, 0)
 	if !ok {
-		return false
+		return tornWrite{}
 	}
 	key, ok := c.writeBefore(t, writable)
 	if !ok {
-		return false
+		return tornWrite{}
 	}
-	var torn tornWrite
-	if t.shape != disk.NoTear {
-		torn = c.tearWrite(writable, c.logSync, t)
-	}
+	w := c.tearWrite(writable, c.quorums.shared, nth, t)
 
-	c.switchToReaders(c.quorums)
-	read, ok := c.readAtAny(c.client, c.quorums.readers, key)
-	if !ok {
-		return false
+	c.requireAtReaders(key)
+	if !c.needsAllPeers {
+		// A server that has accepted the damaged record has the longest log, so its copy is the one that clients get.
+		_, answered := c.readAtAny(c.client, c.quorums.readers, w.key)
+		c.expect(answered)
 	}
-	if read.Value == "" { // Servers that have lost their logs can flood each other, which is slow to run.
+	return w
+}
+
+// runLastRound is a round in which the writers are killed right after their acknowledgement, without a tear.
+func (c *tornWriteCheck) runLastRound() {
+	c.awaitRecovery(c.client)
+	writable, ok := c.killMinority(c.client, c.quorums, 0)
+	c.expect(ok)
+	if !ok {
+		return
+	}
+	key, ok := c.changeNewKey(checker.Put, writable)
+	c.expect(ok)
+	if ok {
+		c.requireAtReaders(key)
+	}
+}
+
+// requireAtReaders replaces the writers with the readers, and fails the run if those say that a key does not exist.
+func (c *tornWriteCheck) requireAtReaders(key string) {
+	c.switchToReaders(c.quorums)
+	read, answered := c.readAtAny(c.client, c.quorums.readers, key)
+	c.needsAllPeers = !answered
+	c.expect(answered)
+
+	if answered && read.Value == "" { // Servers that have lost their logs can flood each other, which is slow to run.
 		c.countIfComplete() // A replay must then complete the check to confirm a fix.
 		c.sim.Fail(rules.Linearizability, "an acknowledged write was missing after the servers had restarted")
 	}
-	if t.shape == disk.NoTear {
-		return true
-	}
-
-	// A server that has accepted the damaged record has the longest log, so its copy is the one that clients get.
-	_, ok = c.readAtAny(c.client, c.quorums.readers, torn.key)
-	return ok && torn.isTorn
 }
 
 // A tornWrite is the outcome of a write for which servers had crash points.
 type tornWrite struct {
 	key          string
 	acknowledged bool
-	crashed      bool // A server has reached its crash point.
-	isTorn       bool // That has damaged a change that was large enough to contain the value.
+	crashed      bool // Each of them has reached its crash point.
+	isTorn       bool // Each has lost part of a change that was large enough to contain the value.
 }
 
-// tearWrite writes a fresh key. Each server in nthSync loses power in the given fsync, if it gets that far.
-func (c *tornWriteCheck) tearWrite(writable int, nthSync map[int]int, t tear) tornWrite {
+// tearWrite writes a fresh key. Each victim loses power in its nth fsync, if it gets that far.
+func (c *tornWriteCheck) tearWrite(writable int, victims []int, nth int, t tear) tornWrite {
 	restore := c.client.UseValueSize(c.valueSize(t))
 	defer restore()
 
 	began := c.sim.Now()
-	victims := slices.Sorted(maps.Keys(nthSync))
 	for _, server := range victims {
 		c.cluster.Servers[server].SetTear(t.shape)
-		c.sim.CrashBeforeSave(server, nthSync[server])
+		c.sim.CrashBeforeSave(server, nth)
 	}
 
-	var w tornWrite
+	w := tornWrite{crashed: true, isTorn: true}
 	w.key, w.acknowledged = c.client.PutFreshKey(writable)
 	allCrashed := func() bool { return !slices.ContainsFunc(victims, c.sim.IsUp) }
 	c.sim.Until(c.cluster.Election/5, allCrashed) // Give up soon, because there may be no such fsync.
@@ -172,8 +208,8 @@ func (c *tornWriteCheck) tearWrite(writable int, nthSync map[int]int, t tear) to
 		s := c.cluster.Servers[server]
 		c.sim.RemoveCrashPoint(server)
 		s.SetTear(disk.NoTear)
-		w.crashed = w.crashed || s.Status().LostPowerAt >= began
-		w.isTorn = w.isTorn || slices.ContainsFunc(s.Status().Losses, hitsValue)
+		w.crashed = w.crashed && s.Status().LostPowerAt >= began
+		w.isTorn = w.isTorn && slices.ContainsFunc(s.Status().Losses, hitsValue)
 	}
 	return w
 }

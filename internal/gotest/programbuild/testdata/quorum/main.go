@@ -12,8 +12,10 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -68,6 +70,9 @@ func main() {
 	}
 	if bug == "one-copy" {
 		go ping()
+	}
+	if bug == "gives-up-on-peers" {
+		go watchPeers()
 	}
 	http.HandleFunc("POST /exchange", exchange)
 	http.HandleFunc("GET /local/{key}", func(w http.ResponseWriter, r *http.Request) {
@@ -179,6 +184,20 @@ func post(host string, body []byte, answer *entry) error {
 	return json.NewDecoder(reply.Body).Decode(answer)
 }
 
+// hasGivenUp means that some peer has not answered for ten seconds.
+var hasGivenUp atomic.Bool
+
+func watchPeers() {
+	allAnsweredAt := time.Now()
+	isSilent := func(host string) bool { return post(host, []byte("{}"), new(entry)) != nil }
+	for range time.Tick(time.Second) {
+		if !slices.ContainsFunc(hosts, isSilent) {
+			allAnsweredAt = time.Now()
+		}
+		hasGivenUp.Store(time.Since(allAnsweredAt) > 10*time.Second)
+	}
+}
+
 func serveClient(w http.ResponseWriter, r *http.Request) {
 	if bug == "one-copy" && me == "1" {
 		http.Redirect(w, r, "http://"+hosts[0]+r.URL.Path, http.StatusTemporaryRedirect)
@@ -186,6 +205,9 @@ func serveClient(w http.ResponseWriter, r *http.Request) {
 	}
 	value, err := io.ReadAll(r.Body)
 	e := entry{Key: r.PathValue("key")}
+	if bug == "gives-up-on-peers" && len(value) > 0 && hasGivenUp.Load() {
+		err = errors.New("the cluster is degraded")
+	}
 	if bug == "refuses-new-keys" && len(value) > 0 && strings.HasPrefix(e.Key, "once") {
 		err = errors.New("there are too many keys")
 	}
