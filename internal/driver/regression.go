@@ -78,6 +78,7 @@ func (s *task) inheritCounts(failed results.Run) {
 	if again, err := saved.Read(dir); err == nil {
 		again.Before = s.regression.Failure.Before
 		again.Conditions.Unmet = s.regression.Failure.Conditions.Unmet
+		again.Conditions.Operations = s.regression.Failure.Conditions.Operations
 		_ = again.Write(dir) // A replay tells the user if counts are missing.
 	}
 }

@@ -288,4 +288,7 @@ func TestReplayMustStillSendSnapshots(t *testing.T) {
 	r.Program = &rules.ProgramEvidence{}
 	doubts := s.newAudit(f, r).result()
 	require.Equal(t, []string{"no run completes these operations anymore: snapshot transfer"}, doubts)
+
+	f.Conditions.AddVariation(r)
+	require.Empty(t, s.newAudit(f, r).result(), "a variation has failed without a snapshot")
 }

@@ -84,7 +84,7 @@ func (s *task) measure(
 		}
 		isSame := r.Signature == failed.Signature && r.Excuse == failed.Excuse
 		if isSame {
-			f.Conditions.AddUnmet(r.Run)
+			f.Conditions.AddVariation(r.Run)
 		}
 		countVariation(&counts, f, r.Run, isSame)
 		if counts.IsWellMeasured() {

@@ -43,6 +43,14 @@ func (c *Conditions) AddUnmet(failed results.Run) {
 	c.Unmet = slices.Compact(c.Unmet)
 }
 
+// AddVariation relaxes the conditions by what a variation did not need in order to fail in the same way.
+func (c *Conditions) AddVariation(failed results.Run) {
+	c.AddUnmet(failed)
+	if !slices.Contains(Operations(failed), snapshotTransfer) {
+		c.Operations = slices.DeleteFunc(c.Operations, func(kind string) bool { return kind == snapshotTransfer })
+	}
+}
+
 // mayHavePrevented reports whether a run might have met a precondition if it had not failed.
 func mayHavePrevented(failed results.Run, p rules.Precondition) bool {
 	switch p {
@@ -68,6 +76,8 @@ func (f *Failure) NotReachedBy(r results.Run) string {
 	return ""
 }
 
+const snapshotTransfer = "snapshot transfer"
+
 // Operations returns the kinds of operations that the clients and the administrator have completed in a run. The
 // check of torn writes and snapshot transfers count too, because an edit to the program can turn them off.
 func Operations(r results.Run) []string {
@@ -79,7 +89,7 @@ func Operations(r results.Run) []string {
 		return kinds
 	}
 	if r.Program.Snapshots > 0 {
-		kinds = append(kinds, "snapshot transfer")
+		kinds = append(kinds, snapshotTransfer)
 	}
 	if r.Program.Watched > 0 {
 		kinds = append(kinds, "watch")

@@ -196,7 +196,8 @@ func (w Worker) shrink(o Options, e Execution) *Shrunk {
 // smaller one expects none. Sending the snapshot may be what crashes, so turning snapshots off would look like a fix.
 func dropsSnapshotTarget(whole, smaller *rules.Result) bool {
 	awaitsSnapshot := func(r *rules.Result) bool { return slices.Contains(r.Unmet, rules.ReceivedSnapshot) }
-	return whole.Failure.Property.IsCrashOrHang() && awaitsSnapshot(whole) && !awaitsSnapshot(smaller)
+	hasSnapshot := smaller.Program != nil && smaller.Program.Snapshots > 0
+	return whole.Failure.Property.IsCrashOrHang() && awaitsSnapshot(whole) && !awaitsSnapshot(smaller) && !hasSnapshot
 }
 
 // These name the last argument of [Worker.Execute].

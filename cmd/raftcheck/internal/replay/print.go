@@ -126,11 +126,11 @@ func (r *replay) describeRate(o *saved.Outcome) string {
 // reach its target state once the crash is fixed.
 func (r *replay) adviseOnDoubts(o *saved.Outcome) string {
 	dir := r.unshrunkDir()
-	if dir == "" || o.Now.Unchecked == 0 {
+	if dir == "" || !o.Before.MayBeHiddenIn(o.Now) {
 		return "Undo that and replay again, or run the whole test."
 	}
-	return fmt.Sprintf("A shrunk schedule can be too short to reach its target state, "+
-		"so replay the unshrunk failure in %s.", dir)
+	return fmt.Sprintf("If you have changed the test, undo that. Otherwise the shrunk schedule may be too short\n"+
+		"to reach its target state, so replay the unshrunk failure in %s.", dir)
 }
 
 // advise says why passing runs do not confirm a fix, and what would.
