@@ -72,7 +72,7 @@ func (s *task) isSavedFailure(failed results.Run) bool {
 	return f.Trace != "" && f.Trace == failed.Trace && f.Property == failed.Failure.Property
 }
 
-// inheritCounts stores the regression's failure rate beside the report of a run that has repeated the saved failure.
+// inheritCounts copies what the regression's variations have shown to a run that has repeated the saved failure.
 func (s *task) inheritCounts(failed results.Run) {
 	dir := filepath.Dir(failed.Report)
 	if again, err := saved.Read(dir); err == nil {

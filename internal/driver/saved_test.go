@@ -289,6 +289,11 @@ func TestReplayMustStillSendSnapshots(t *testing.T) {
 	doubts := s.newAudit(f, r).result()
 	require.Equal(t, []string{"no run completes these operations anymore: snapshot transfer"}, doubts)
 
+	crashed := r
+	crashed.Failure = &rules.Failure{Property: rules.NoPanic}
+	f.Conditions.AddVariation(crashed)
+	require.Equal(t, doubts, s.newAudit(f, r).result(), "sending the first snapshot may have crashed")
+
 	f.Conditions.AddVariation(r)
 	require.Empty(t, s.newAudit(f, r).result(), "a variation has failed without a snapshot")
 }

@@ -72,7 +72,7 @@ func countVariation(counts *saved.Counts, f *saved.Failure, r results.Run, isSam
 
 // measure continues counts with further variations of a failed run, until they suffice or the time is over. A fix can
 // only be confirmed against this failure rate, which cannot be measured once the user has edited the code. It also
-// adds the preconditions that the failing variations have not met to f.
+// relaxes the conditions of f by what the failing variations did not need.
 func (s *task) measure(
 	ctx context.Context, f *saved.Failure, failed results.Run, counts saved.Counts, limit time.Duration,
 ) (saved.Counts, error) {

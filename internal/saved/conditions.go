@@ -22,7 +22,7 @@ type Conditions struct {
 	Declared map[string]string `json:"declared,omitempty"`
 	// Known has a hash of each known issue.
 	Known []string `json:"known,omitempty"`
-	// Operations is the result of the function [Operations].
+	// Operations is the result of the function [Operations], less what [Conditions.AddVariation] has removed.
 	Operations []string `json:"operations,omitempty"`
 	// Decoded means that some messages could be decoded. The other two fields are those of [results.Run].
 	Decoded         bool             `json:"decoded,omitempty"`
@@ -46,7 +46,8 @@ func (c *Conditions) AddUnmet(failed results.Run) {
 // AddVariation relaxes the conditions by what a variation did not need in order to fail in the same way.
 func (c *Conditions) AddVariation(failed results.Run) {
 	c.AddUnmet(failed)
-	if !slices.Contains(Operations(failed), snapshotTransfer) {
+	hadNoSnapshot := failed.Program != nil && failed.Program.Snapshots == 0
+	if hadNoSnapshot && !mayHavePrevented(failed, rules.ReceivedSnapshot) {
 		c.Operations = slices.DeleteFunc(c.Operations, func(kind string) bool { return kind == snapshotTransfer })
 	}
 }

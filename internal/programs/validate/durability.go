@@ -67,7 +67,7 @@ func (v *Validator) chooseQuorums() quorums {
 }
 
 // killAfterWrite writes at one majority, kills it right after the acknowledgement, and reads at another. It reports
-// whether the read was answered. The other servers are down for the time of outage before the write.
+// whether the read was answered. outage is how long the other servers are down before the write.
 func (v *Validator) killAfterWrite(client *workload.Client, kind checker.Kind, outage time.Duration) (checked bool) {
 	q := v.chooseQuorums()
 	writable, ok := v.killMinority(client, q, outage)
@@ -114,15 +114,15 @@ func (v *Validator) killMinority(client *workload.Client, q quorums, outage time
 	for _, server := range q.minority {
 		v.faults.Kill(server)
 	}
-	if outage > 0 && len(q.minority) > 0 {
-		v.sim.Sleep(outage)
-	}
 
 	allKilled := !slices.ContainsFunc(q.minority, v.sim.IsUp) // The simulator may have omitted a kill.
-	allVote := v.operator.TimeUntilPromotion() <= 0
+	allVote := v.operator.TimeUntilPromotion() <= 0           // A later promotion may lack a quorum.
 	allIntact := len(v.cluster.IntactIDs()) == len(v.cluster.MemberIDs())
 	mustAccept := allKilled && allVote && allIntact && v.canTolerate(q.minority)
 
+	if outage > 0 && len(q.minority) > 0 {
+		v.sim.Sleep(outage)
+	}
 	accepted, unmet := v.awaitWrites(client, q.writers)
 	if unmet != "" && mustAccept {
 		v.failMajority(slices.Sorted(slices.Values(q.writers)), slices.Sorted(slices.Values(q.minority)), unmet)

@@ -61,6 +61,9 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	for _, server := range c.quorums.shared {
 		c.tearEachSync(server, first)
 	}
+	if len(c.logSyncs) == 0 { // The check no longer counts, but it can still find a bug.
+		c.logSyncs = []int{1}
+	}
 
 	// The write of each round follows the previous tear, and precedes the round's own. Recovery must keep both kinds.
 	c.tearLog(first)
@@ -182,8 +185,8 @@ func (c *tornWriteCheck) requireAtReaders(key string) {
 type tornWrite struct {
 	key          string
 	acknowledged bool
-	crashed      bool // Each of them has reached its crash point.
-	isTorn       bool // Each has lost part of a change that was large enough to contain the value.
+	crashed      bool // Every victim has reached its crash point.
+	isTorn       bool // Every victim has lost part of a change that was large enough to contain the value.
 }
 
 // tearWrite writes a fresh key. Each victim loses power in its nth fsync, if it gets that far.
