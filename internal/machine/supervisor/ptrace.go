@@ -145,6 +145,10 @@ func (t *thread) handleStop(status unix.WaitStatus, request uintptr) (deliver un
 	case signal == syscallTrap:
 		t.loadRegs()
 		return noSignal, true
+	case signal == unix.SIGSTOP && t.watch.isSingleStepping():
+		// A tick can send SIGSTOP before the previous stop has been collected. That signal arrives ahead of the single
+		// step, and the unchanged state would look like a loop.
+		return noSignal, false
 	case t.watch.hasCaused(signal):
 		paused := t.handleWatchdogStop(request)
 		return noSignal, paused

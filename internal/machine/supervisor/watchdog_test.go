@@ -27,3 +27,19 @@ func TestACountingLoopIsNotPaused(t *testing.T) {
 	}
 	require.Len(t, w.history, minSingleSteps)
 }
+
+func TestASecondSIGSTOPIsNotASingleStep(t *testing.T) {
+	f := newFixture(t)
+	f.shared.shortcuts = new(shortcutTable)
+	computing := f.enter()
+	computing.watch.cpuAtFirstTick = watchdogTick
+	isPausedBy := func(signal unix.Signal) bool {
+		const stopped = 0x7f // the low byte of a wait status
+		_, paused := computing.handleStop(unix.WaitStatus(signal<<8|stopped), unix.PTRACE_CONT)
+		return paused
+	}
+
+	require.False(t, isPausedBy(unix.SIGSTOP))
+	require.False(t, isPausedBy(unix.SIGSTOP), "no instruction has run, so the same state is no evidence of a loop")
+	require.True(t, isPausedBy(unix.SIGTRAP), "an instruction has run without changing the state")
+}
