@@ -117,6 +117,17 @@ func inBubble(all []goroutine, bubble int) []goroutine {
 // canRun reports whether the goroutine runs or is ready to run.
 func (g goroutine) canRun() bool { return g.state == "running" || g.state == "runnable" }
 
+// collectorStates are those in which a goroutine waits for the garbage collector.
+var collectorStates = []string{
+	"wait for GC cycle", "GC assist wait", "GC assist marking", "GC weak to strong wait", "preempted",
+	"garbage collection", "GC mark termination", "stopping the world", "flushing proc caches",
+}
+
+// needsOnlyCPU reports whether the goroutine will go on as soon as the process gets enough CPU time.
+func (g goroutine) needsOnlyCPU() bool {
+	return g.canRun() || slices.Contains(collectorStates, g.state)
+}
+
 func (g goroutine) isSynctest() bool {
 	return slices.ContainsFunc(g.stack, func(f frame) bool {
 		return f.function == "internal/synctest.Run" || f.function == "testing/synctest.testingSynctestTest"

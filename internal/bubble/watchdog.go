@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// starvedFactor multiplies the timeout for a run that gets hardly any CPU time.
-	starvedFactor = 8
 	// cpuLimitFactor limits the CPU time of a run, as a multiple of the timeout. The
 	// longest runs of the reference need a hundredth of it.
 	cpuLimitFactor = 20
@@ -55,7 +53,7 @@ type watchdog struct {
 
 	began         time.Duration // CPU time at the start
 	last          Progress
-	sinceProgress Stopwatch     // time since the latest progress
+	sinceProgress Stopwatch     // time since the latest progress, or since the run was last found waiting for CPU
 	cpuAtProgress time.Duration // CPU time at the latest progress
 }
 
@@ -121,16 +119,30 @@ func (w *watchdog) timeout() time.Duration {
 	return w.limits.Timeout
 }
 
-// stuck reports whether the run makes no progress, although it gets CPU time or cannot run.
-// On a busy machine a run may wait long for a processor.
+// stuck reports whether the run makes no progress, although it has had CPU time or cannot use any. A run that merely
+// waits for a processor is never stuck, however busy the machine is.
 func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
-	lasted := w.sinceProgress.Tick(now)
-	if lasted <= timeout {
+	if w.sinceProgress.Tick(now) <= timeout {
 		return false
 	}
-	starved := cpu-w.cpuAtProgress < timeout/2 &&
-		slices.ContainsFunc(inBubble(allGoroutines(), w.bubble()), goroutine.canRun)
-	return !starved || lasted > starvedFactor*timeout
+	if cpu-w.cpuAtProgress >= timeout/2 {
+		return true
+	}
+
+	// If every check dumped the goroutines, the watchdog would use up the little CPU time that the process gets.
+	w.sinceProgress.Restart(now)
+	return !w.waitsForCPU()
+}
+
+// waitsForCPU reports whether a goroutine of the run could go on. A single dump may find it in a short syscall.
+func (w *watchdog) waitsForCPU() bool {
+	for range dumpCount {
+		if slices.ContainsFunc(inBubble(allGoroutines(), w.bubble()), goroutine.needsOnlyCPU) {
+			return true
+		}
+		time.Sleep(dumpEvery)
+	}
+	return false
 }
 
 func (w *watchdog) stuckOutcome(timeout time.Duration) *Outcome {

@@ -32,11 +32,10 @@ func TestStuckIsNotStarved(t *testing.T) {
 	require.Nil(t, quiet(own, 0, 0).checkLimits(time.Now()), "shorter than the timeout")
 	require.Equal(t, Stuck, quiet(own, 2*timeout, timeout).checkLimits(time.Now()).End, "the run had processor time")
 	require.Equal(t, Stuck, quiet(own, 2*timeout, 0).checkLimits(time.Now()).End, "no goroutine of the bubble can run")
-	require.Equal(t, Stuck, quiet(own, 2*starvedFactor*timeout, 0).checkLimits(time.Now()).End,
-		"longer than the extended timeout")
 }
 
-func TestStarvedRunGetsMoreTime(t *testing.T) {
+// loopInBubble calls step in a new bubble until the test ends, and returns the number of the bubble.
+func loopInBubble(t *testing.T, step func()) int {
 	var stop atomic.Bool
 	number, ended := make(chan int), make(chan struct{})
 	go func() {
@@ -44,15 +43,28 @@ func TestStarvedRunGetsMoreTime(t *testing.T) {
 		synctest.Test(t, func(*testing.T) {
 			number <- allGoroutines()[0].bubble
 			for !stop.Load() {
+				step()
 			}
 		})
 	}()
-	bubble := <-number
-	w := quiet(bubble, 2*timeout, 0)
-	w.cpuAtProgress = cpuTime() // the goroutine may have run before
-	require.False(t, w.stuck(time.Now(), cpuTime(), timeout))
-	stop.Store(true)
-	<-ended
+	t.Cleanup(func() {
+		stop.Store(true)
+		<-ended
+	})
+	return <-number
+}
+
+func TestStarvedRunIsOnlyStuckOnceItHasHadCPUTime(t *testing.T) {
+	for name, step := range map[string]func(){"computing": func() {}, "collecting garbage": runtime.GC} {
+		t.Run(name, func(t *testing.T) {
+			w := quiet(loopInBubble(t, step), time.Hour, 0)
+			require.False(t, w.stuck(time.Now(), w.cpuAtProgress, timeout))
+			require.Zero(t, w.sinceProgress.lasted, "the next dump is only due after another timeout")
+
+			w.sinceProgress.lasted = 2 * timeout
+			require.True(t, w.stuck(time.Now(), w.cpuAtProgress+timeout, timeout))
+		})
+	}
 }
 
 // TestEventsAreProgress checks that new events count as progress, even if virtual time does not
