@@ -141,17 +141,28 @@ func TestTornRecords(t *testing.T) {
 		require.Nil(t, r.Failure)
 		require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
 	})
-	t.Run("the check does not count if one log stays intact", func(t *testing.T) {
-		p := correct
-		p.Env = func(n programiface.Node) []string {
-			if n.Number == 1 {
-				return []string{"META=4", "LARGE=1"} // The metadata is large enough to contain the value.
+	t.Run("the check does not count if the shared server's log stays intact", func(t *testing.T) {
+		var counts []int
+		for intact := range 3 {
+			p := correct
+			p.Env = func(n programiface.Node) []string {
+				if n.Number == intact {
+					return []string{"META=4", "LARGE=1"} // The metadata is large enough to contain the value.
+				}
+				return nil
 			}
-			return nil
+			r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, p)
+			require.Nil(t, r.Failure)
+			counts = append(counts, r.Guarantees[string(scenario.TornWrites)])
 		}
-		r := storeRun{servers: 2, seed: 1, steps: probeTornWrites}.on(t, p) // Both servers are in each majority.
-		require.Nil(t, r.Failure)
-		require.Zero(t, r.Guarantees[string(scenario.TornWrites)])
+		require.ElementsMatch(t, []int{0, 1, 1}, counts, "the two majorities share one server")
+	})
+	t.Run("the majorities share two servers", func(t *testing.T) {
+		for _, servers := range []int{2, 4} {
+			run := storeRun{servers: servers, seed: 1, steps: probeTornWrites}
+			require.Nil(t, run.on(t, correct).Failure)
+			requireFailure(t, run.on(t, withEnv("KEEP=1")), rules.Linearizability, "torn write")
+		}
 	})
 	t.Run("the check does not count if a write is not stored", func(t *testing.T) {
 		for status, want := range map[string]int{"": 1, "503 Busy": 0, "200 OK": 0} {
