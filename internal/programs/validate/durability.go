@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
-// longOutage exceeds the time after which most programs declare a silent peer dead.
+// longOutage gives a program time to declare a silent peer dead, after which it must still accept writes.
 const longOutage = 30 * time.Second
 
 // checkDurability checks [scenario.Durability]. It produces a history in which a lost write would show, and leaves
@@ -45,8 +45,8 @@ func (v *Validator) canKillAfterWrite(client *workload.Client) bool {
 	return !v.cluster.Program.DynamicQuorum && client.Has(checker.Get) && client.Has(checker.Put)
 }
 
-// quorums are two majorities that share as few servers as possible, so that a server that has stored a write cannot
-// cover for one that has not.
+// quorums are two majorities that share as few servers as possible, so that the readers can only learn of a
+// write from the disks of those servers.
 type quorums struct {
 	writers, readers []int
 	shared           []int // the servers in both; not empty

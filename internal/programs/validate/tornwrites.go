@@ -43,7 +43,7 @@ type tornWriteCheck struct {
 	logSyncs []int
 	// needsAllPeers means that the readers have not answered on their own.
 	needsAllPeers bool
-	// isComplete means that every step so far has had its intended effect, without which a pass is no evidence.
+	// isComplete means that every step so far has had its intended effect. Otherwise the check does not count.
 	isComplete bool
 }
 

@@ -176,7 +176,7 @@ func (r *replay) suggestShrunk() string {
 	return fmt.Sprintf("\nThe same failure in %s has fewer faults, so replaying that may be faster.", dir)
 }
 
-// unshrunkDir returns the directory of the failure that this one was shrunk from, or "" if there is none.
+// unshrunkDir returns the directory of the original failure if this is a shrunk one, and "" otherwise.
 func (r *replay) unshrunkDir() string {
 	if filepath.Base(r.request.Dir) != runfile.ShrunkDir {
 		return ""
