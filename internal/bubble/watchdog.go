@@ -45,6 +45,11 @@ type Progress struct {
 	HasResult bool
 }
 
+// isBeyond reports whether the run has advanced since an earlier check. More events do not extend a run with a result.
+func (p Progress) isBeyond(earlier Progress) bool {
+	return p.Now != earlier.Now || p.Events != earlier.Events && !p.HasResult
+}
+
 // A watchdog checks a run.
 type watchdog struct {
 	limits   Limits
@@ -76,10 +81,16 @@ func (w *watchdog) watch(ended chan struct{}) *Outcome {
 			return nil
 		case <-ticker.C:
 		}
-		if o := w.checkLimits(time.Now()); o != nil {
-			o.At = w.last.Now
-			return o
+
+		o := w.checkLimits(time.Now())
+		if o == nil {
+			continue
 		}
+		if o.End == Stuck && isClosed(ended) { // The run has ended during the diagnosis.
+			return nil
+		}
+		o.At = w.last.Now
+		return o
 	}
 }
 
@@ -91,8 +102,7 @@ func (w *watchdog) checkLimits(now time.Time) *Outcome {
 
 	seen := w.progress()
 	cpu := cpuTime()
-	// More events do not extend a run with a result.
-	progressed := seen.Now != w.last.Now || seen.Events != w.last.Events && !seen.HasResult
+	progressed := seen.isBeyond(w.last)
 	w.last = seen
 	if progressed {
 		w.sinceProgress.Restart(now)
@@ -131,18 +141,22 @@ func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
 
 	// If every check dumped the goroutines, the watchdog would use up the little CPU time that the process gets.
 	w.sinceProgress.Restart(now)
-	return !w.waitsForCPU()
-}
-
-// waitsForCPU reports whether a goroutine of the run could go on. A single dump may find it in a short syscall.
-func (w *watchdog) waitsForCPU() bool {
-	for range dumpCount {
-		if slices.ContainsFunc(inBubble(allGoroutines(), w.bubble()), goroutine.needsOnlyCPU) {
-			return true
+	for range dumpCount { // A single dump may find the run in a short syscall.
+		others := allGoroutines()[1:]
+		if waitsForCPU(others, w.bubble()) {
+			return false
 		}
 		time.Sleep(dumpEvery)
 	}
-	return false
+	return !w.progress().isBeyond(w.last)
+}
+
+// waitsForCPU reports whether a goroutine of a bubble may be able to go on. Goroutines without a bubble count too,
+// because the runtime takes a goroutine out of its bubble while it starts or assists a garbage collection.
+func waitsForCPU(all []goroutine, bubble int) bool {
+	return slices.ContainsFunc(all, func(g goroutine) bool {
+		return (g.bubble == bubble || g.bubble == 0) && g.needsOnlyCPU()
+	})
 }
 
 func (w *watchdog) stuckOutcome(timeout time.Duration) *Outcome {

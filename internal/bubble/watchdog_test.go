@@ -34,8 +34,7 @@ func TestStuckIsNotStarved(t *testing.T) {
 	require.Equal(t, Stuck, quiet(own, 2*timeout, 0).checkLimits(time.Now()).End, "no goroutine of the bubble can run")
 }
 
-// loopInBubble calls step in a new bubble until the test ends, and returns the number of the bubble.
-func loopInBubble(t *testing.T, step func()) int {
+func TestStarvedRunIsOnlyStuckOnceItHasHadCPUTime(t *testing.T) {
 	var stop atomic.Bool
 	number, ended := make(chan int), make(chan struct{})
 	go func() {
@@ -43,28 +42,40 @@ func loopInBubble(t *testing.T, step func()) int {
 		synctest.Test(t, func(*testing.T) {
 			number <- allGoroutines()[0].bubble
 			for !stop.Load() {
-				step()
 			}
 		})
 	}()
-	t.Cleanup(func() {
+	defer func() {
 		stop.Store(true)
 		<-ended
-	})
-	return <-number
+	}()
+
+	w := quiet(<-number, time.Hour, 0)
+	require.False(t, w.stuck(time.Now(), w.cpuAtProgress, timeout))
+	require.Zero(t, w.sinceProgress.lasted, "the next dump is only due after another timeout")
+
+	w.sinceProgress.lasted = 2 * timeout
+	require.True(t, w.stuck(time.Now(), w.cpuAtProgress+timeout, timeout))
 }
 
-func TestStarvedRunIsOnlyStuckOnceItHasHadCPUTime(t *testing.T) {
-	for name, step := range map[string]func(){"computing": func() {}, "collecting garbage": runtime.GC} {
-		t.Run(name, func(t *testing.T) {
-			w := quiet(loopInBubble(t, step), time.Hour, 0)
-			require.False(t, w.stuck(time.Now(), w.cpuAtProgress, timeout))
-			require.Zero(t, w.sinceProgress.lasted, "the next dump is only due after another timeout")
-
-			w.sinceProgress.lasted = 2 * timeout
-			require.True(t, w.stuck(time.Now(), w.cpuAtProgress+timeout, timeout))
-		})
+func TestStatesThatOnlyNeedCPU(t *testing.T) {
+	for state, want := range map[string]bool{
+		"runnable, synctest bubble 1":          true,
+		"wait for GC cycle, synctest bubble 1": true,
+		"GC assist wait":                       true,
+		"sync.Mutex.Lock, synctest bubble 1":   false,
+		"runnable, synctest bubble 2":          false,
+	} {
+		all := parseGoroutines("goroutine 7 [" + state + "]:\nmain.f()\n\t/src/main.go:1 +0x1\n")
+		require.Len(t, all, 1)
+		require.Equal(t, want, waitsForCPU(all, 1), state)
 	}
+}
+
+func TestRunThatResumesDuringTheDumpsIsNotStuck(t *testing.T) {
+	w := quiet(0, 2*timeout, 0)
+	w.progress = func() Progress { return Progress{Events: 1} }
+	require.False(t, w.stuck(time.Now(), w.cpuAtProgress, timeout))
 }
 
 // TestEventsAreProgress checks that new events count as progress, even if virtual time does not
