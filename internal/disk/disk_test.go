@@ -210,6 +210,23 @@ func TestTearWritesSkipsPadding(t *testing.T) {
 	}
 }
 
+func TestTearWritesLosesRewrittenData(t *testing.T) {
+	change := func(d *Disk) {
+		f := createLog(t, d, nil)
+		f.Resize(0, nil)
+		f.Write(0, []byte("old"), nil)
+	}
+	possible, _ := outcomes(change)
+	require.Contains(t, possible, "a=...")
+
+	for _, shape := range []Tear{TearFirstSector, TearLastSector, TearAllData} {
+		d := New()
+		change(d)
+		d.TearWrites(shape)
+		require.Equal(t, "a=...", describe(d), "shape %d", shape)
+	}
+}
+
 func TestShapesOfTears(t *testing.T) {
 	page := strings.Repeat("x", PageSize-len("old"))
 	sector := strings.Repeat("x", sectorSize-len("old"))

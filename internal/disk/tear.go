@@ -1,6 +1,9 @@
 package disk
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // A Tear says what is left of a file's unsynced writes. Recovery code usually has a separate branch for each.
 type Tear int
@@ -30,7 +33,7 @@ func (d *Disk) TearWrites(shape Tear) (losses []Loss) {
 
 // tear marks the writes that a tear loses.
 func (f *File) tear(shape Tear) {
-	last, ok := f.lastChange()
+	first, last, ok := f.changeRange()
 	if !ok {
 		return
 	}
@@ -39,7 +42,7 @@ func (f *File) tear(shape Tear) {
 	case TearLastSector:
 		f.tearSector(last)
 	case TearFirstSector:
-		f.tearSector(slices.IndexFunc(f.writes, func(w write) bool { return !w.tail && !f.durable.has(w.at, w.data) }))
+		f.tearSector(first)
 	case TearAllData:
 		f.markTorn(0, func(w write) bool { return w.data != nil })
 	case TearLength:
@@ -51,15 +54,31 @@ func (f *File) tear(shape Tear) {
 	}
 }
 
-// lastChange returns the index of the last write that differs from the durable content, unless it is part of a
-// truncation. A log that writes whole blocks ends with padding, whose loss would leave all records intact.
-func (f *File) lastChange() (index int, ok bool) {
-	for i, w := range slices.Backward(f.writes) {
-		if w.tail || !f.durable.has(w.at, w.data) {
-			return i, !w.tail
+// changeRange returns the indexes of the first and the last write whose loss would show. A log that writes whole blocks
+// ends with padding, whose loss would leave all records intact. ok is false if the last change is a truncation.
+func (f *File) changeRange() (first, last int, ok bool) {
+	first = len(f.writes)
+	durableEnd := int64(math.MaxInt64) // A resize survives with the journal, and discards the content beyond it.
+	for i, w := range f.writes {
+		switch {
+		case w.tail:
+			ok = false
+		case w.position > 0:
+			durableEnd = min(durableEnd, w.minLength)
+		case f.changesContent(w, durableEnd):
+			first = min(first, i)
+			last = i
+			ok = true
 		}
 	}
-	return 0, false
+	return first, last, ok
+}
+
+// changesContent reports whether a write differs from the durable content, which is zeros from durableEnd on.
+func (f *File) changesContent(w write, durableEnd int64) bool {
+	overlap := min(max(durableEnd-w.at, 0), int64(len(w.data)))
+	isNonZero := func(b byte) bool { return b != 0 }
+	return !f.durable.has(w.at, w.data[:overlap]) || slices.ContainsFunc(w.data[overlap:], isNonZero)
 }
 
 // extensionBefore returns the index of an unsynced extension whose length cuts off the write with the given index. It
