@@ -47,6 +47,7 @@ func (e exit) failure() *rules.Failure {
 	switch {
 	case errors.Is(e.err, errSilent):
 		f.Property = rules.ContractStuck
+		f.External = true // Even the worker's watchdog did not run, so the host may have starved or stopped it.
 		f.What = []string{e.err.Error() + "; raftcheck killed it"}
 		f.Context = []string{e.describeOutput()}
 	case hasExited && process.WasKilled(exitErr.ProcessState):
