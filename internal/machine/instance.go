@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/disk"
@@ -105,8 +106,12 @@ func (in *instance) print(data []byte) {
 }
 
 // finishWrites applies the pending file records before a kill. The process has already made these changes in the real
-// directory, so the simulated disk must get them too. The pending packets are dropped.
+// directory, so the simulated disk must get them too. The pending packets are dropped. So are the fsyncs, unless a
+// change may rely on them.
 func (in *instance) finishWrites() {
+	if !slices.ContainsFunc(in.pending, isChange) {
+		in.pending = slices.DeleteFunc(in.pending, isSync)
+	}
 	for _, r := range in.pending {
 		if in.exit.Err == nil { // The records after an error may name a file that the disk lacks.
 			in.applyToDisk(r)

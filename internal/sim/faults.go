@@ -230,6 +230,12 @@ func (s *Sim) CrashBeforeSave(node, k int) { s.setCrashPoint("CrashBeforeSave", 
 // CrashAfterSave sets a crash point after the node's k-th save from now. The save is kept.
 func (s *Sim) CrashAfterSave(node, k int) { s.setCrashPoint("CrashAfterSave", node, k, afterSave) }
 
+// EndBeforeSave is like [Sim.CrashBeforeSave], but calls end, which must take the node down. It records no action, and
+// the caller must have an instant of its own.
+func (s *Sim) EndBeforeSave(node, k int, end func()) {
+	s.nodes[node].storage.setCrashPoint(k, beforeSave, end)
+}
+
 // Saves returns the number of saves by all instances of a node, as crash points count them.
 func (s *Sim) Saves(node int) int { return s.nodes[node].storage.saveCount() }
 

@@ -78,6 +78,8 @@ const mishandleTornRecord = `
 	if (getenv("HOLE") && hasEnd) break;
 	if (getenv("SHORT") && !hasZeros) break;
 	if (getenv("SHORT_HEADER") && !hasZeros && line.size() < 4) break;
+	if (getenv("MIDDLE") && valid + line.size() + 1 < data.size()) break;
+	if (getenv("REWRITE")) check(ftruncate(fd, 0) == 0 && pwrite(fd, data.data(), valid, 0) == valid, "rewrite");
 	if (getenv("EXIT")) errx(1, "torn record");
 	if (getenv("WIPE")) {
 		valid = 0;
@@ -95,12 +97,14 @@ const mishandleTornRecord = `
 
 // buildKVD compiles the tutorial's server without its deliberate bug, and with the snippets above.
 func buildKVD(t *testing.T) (path string) {
+	const syncAtStart = "check(fsync(fd) == 0, \"fsync\");\n        return records;"
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
 	wal := filepath.Join(dir, "wal.h")
 	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
 		"if (buffer.empty()) return;"+syncMetadata+writeHeader+"write_buffer();")
 	replaceInFile(t, wal, "check(ftruncate", mishandleTornRecord+"check(ftruncate")
+	replaceInFile(t, wal, syncAtStart, `if (!getenv("UNSYNCED") || valid < size) `+syncAtStart)
 	replaceInFile(t, filepath.Join(dir, "main.cc"), "std::replace(", skipLongValues+"std::replace(")
 
 	path = filepath.Join(dir, "kvd")
@@ -157,7 +161,7 @@ func TestTornRecords(t *testing.T) {
 		}
 		require.ElementsMatch(t, []int{0, 1, 1}, counts, "the two majorities share one server")
 	})
-	t.Run("the majorities share two servers", func(t *testing.T) {
+	t.Run("a damaged record that stays in the log is found with an even number of servers", func(t *testing.T) {
 		for _, servers := range []int{2, 4} {
 			run := storeRun{servers: servers, seed: 1, steps: probeTornWrites}
 			require.Nil(t, run.on(t, correct).Failure)
@@ -200,6 +204,9 @@ func TestTornRecords(t *testing.T) {
 		"the server discards its whole log":       {1, 1000, []string{"META=1"}, "WIPE=1"},
 		"the server discards one record too many": {3, 1000, []string{"META=1", "LARGE=1"}, "DROP=1"},
 		"the server accepts the damaged record":   {5, 1000, nil, "ACCEPT=1"},
+		"the server rewrites its log in place":    {1, 1000, nil, "REWRITE=1"},
+		"intact records follow the damaged one":   {4, 1000, nil, "MIDDLE=1"},
+		"the server does not sync when it starts": {2, 1000, nil, "UNSYNCED=1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run := func(env []string) *rules.Result {

@@ -15,6 +15,17 @@ func (f *Injector) Kill(server int) {
 	f.injectIfUp(server, "kill", fmt.Sprintf("kill -9 server %d", server), f.cluster.KillOrReboot)
 }
 
+// KillAtSync sets a crash point at which a server is killed: just before its k-th fsync from now, counting from 1.
+func (f *Injector) KillAtSync(server, k int) {
+	text := fmt.Sprintf("server %d will be killed just before its %s", server, sim.Upcoming(k, "fsync"))
+	f.injectIfUp(server, rules.CrashPointFault, text, func(in *sim.Instance) {
+		f.sim.EndBeforeSave(server, k, func() {
+			f.sim.Note("kill -9 server %d, just before an fsync", server)
+			f.cluster.KillOrReboot(in)
+		})
+	})
+}
+
 // stopTimeout is how long a server may take to exit after SIGTERM. It is Docker's default.
 const stopTimeout = 10 * time.Second
 

@@ -12,19 +12,25 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
 
+// maxSyncs is how many fsyncs of a write or a start are interrupted in turn. It allows for a file of metadata, its
+// directory, the log, and an attempt that finds no further fsync.
+const maxSyncs = 4
+
 // A tear is a way to damage the last record of a log.
 type tear struct {
 	shape    disk.Tear
 	inHeader bool // With [disk.TearLength], the file ends in the record's first bytes instead of in its value.
+
+	complication complication
 }
 
 // tears has a prime length, so that the seeds combine each tear with each of up to four cluster sizes.
 var tears = []tear{
-	{shape: disk.TearLastSector},
+	{shape: disk.TearLastSector, complication: interruptedRepair},
 	{shape: disk.TearLength},
-	{shape: disk.TearAllData},
+	{shape: disk.TearAllData, complication: unsyncedRecord},
 	{shape: disk.TearLength, inHeader: true},
-	{shape: disk.TearFirstSector},
+	{shape: disk.TearFirstSector, complication: tornBatch},
 }
 
 // chooseTears returns the tears of a run. They depend only on the seed, so that no edit changes those of a replay.
@@ -41,6 +47,8 @@ type tornWriteCheck struct {
 	quorums quorums
 	// logSyncs are the fsyncs of a write that may belong to the log, in ascending order and counting from 1.
 	logSyncs []int
+	// syncsPerWrite is the highest fsync of a write in which a server has lost power.
+	syncsPerWrite int
 	// needsAllPeers means that the readers have not answered on their own.
 	needsAllPeers bool
 	// isComplete means that every step so far has had its intended effect. Otherwise the check does not count.
@@ -62,12 +70,16 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 		c.tearEachSync(server, first)
 	}
 	if len(c.logSyncs) == 0 { // The check no longer counts, but it can still find a bug.
-		c.logSyncs = []int{1}
+		for i := range max(1, c.syncsPerWrite) {
+			c.logSyncs = append(c.logSyncs, i+1)
+		}
 	}
 
 	// The write of each round follows the previous tear, and precedes the round's own. Recovery must keep both kinds.
 	c.tearLog(first)
 	c.tearLog(second)
+	c.runComplication(first)
+	c.runComplication(second)
 	if c.needsAllPeers { // A loss then only shows if no log is intact.
 		for _, server := range v.cluster.MemberIDs() {
 			c.tearEachSync(server, first)
@@ -91,7 +103,6 @@ func (c *tornWriteCheck) countIfComplete() {
 // tearEachSync makes a server lose power in each of the first fsyncs of a write in turn, because it may sync other
 // files before its log. It adds to logSyncs.
 func (c *tornWriteCheck) tearEachSync(server int, t tear) {
-	const maxSyncs = 4 // a file of metadata, its directory, the log, and an attempt that finds no further fsync
 	coveredAll := false
 	foundLog := false
 	for nth := 1; nth <= maxSyncs; nth++ {
@@ -104,6 +115,7 @@ func (c *tornWriteCheck) tearEachSync(server int, t tear) {
 			coveredAll = w.acknowledged && c.sim.Saves(server) > syncsBefore
 			break
 		}
+		c.syncsPerWrite = max(c.syncsPerWrite, nth)
 		if w.isTorn {
 			foundLog = true
 			c.logSyncs = append(c.logSyncs, nth)
@@ -121,7 +133,7 @@ func (c *tornWriteCheck) tearLog(t tear) {
 		if c.needsAllPeers {
 			return
 		}
-		w := c.runRound(nth, t)
+		w := c.runRound(nth, t, noComplication)
 		if i > 0 && w.acknowledged { // The majority needed this server, so its log had an earlier fsync.
 			c.logSyncs = c.logSyncs[:i]
 			return
@@ -132,9 +144,8 @@ func (c *tornWriteCheck) tearLog(t tear) {
 
 // runRound has one majority acknowledge a write, tears the next write in its nth fsync, and reads both at the other
 // majority. It returns the zero value if it does not get as far as the second write.
-func (c *tornWriteCheck) runRound(nth int, t tear) tornWrite {
-	c.awaitRecovery(c.client)
-	writable, ok := c.killMinority(c.client, c.quorums, 0)
+func (c *tornWriteCheck) runRound(nth int, t tear, with complication) tornWrite {
+	writable, ok := c.startWriters(with)
 	if !ok {
 		return tornWrite{}
 	}
@@ -142,7 +153,16 @@ func (c *tornWriteCheck) runRound(nth int, t tear) tornWrite {
 	if !ok {
 		return tornWrite{}
 	}
+
+	awaitBatch := func() {}
+	if with == tornBatch {
+		awaitBatch = c.queueWrites(writable)
+	}
 	w := c.tearWrite(writable, c.quorums.shared, nth, t)
+	awaitBatch()
+	if with == interruptedRepair {
+		c.interruptRepairs()
+	}
 
 	c.requireAtReaders(key)
 	if !c.needsAllPeers {
@@ -155,8 +175,7 @@ func (c *tornWriteCheck) runRound(nth int, t tear) tornWrite {
 
 // runLastRound is a round in which the writers are killed right after their acknowledgement, without a tear.
 func (c *tornWriteCheck) runLastRound() {
-	c.awaitRecovery(c.client)
-	writable, ok := c.killMinority(c.client, c.quorums, 0)
+	writable, ok := c.startWriters(noComplication)
 	c.expect(ok)
 	if !ok {
 		return
@@ -187,6 +206,7 @@ type tornWrite struct {
 	acknowledged bool
 	crashed      bool // Every victim has reached its crash point.
 	isTorn       bool // Every victim has lost part of a change that was large enough to contain the value.
+	isBatch      bool // For some victim, that change was large enough to contain two values.
 }
 
 // tearWrite writes a fresh key. Each victim loses power in its nth fsync, if it gets that far.
@@ -207,12 +227,14 @@ func (c *tornWriteCheck) tearWrite(writable int, victims []int, nth int, t tear)
 
 	minBytes := int64(c.valueSize(t) / 2) // The program may compress the value.
 	hitsValue := func(l servers.Loss) bool { return l.At >= began && l.IsTorn && l.MaxUnsynced >= minBytes }
+	hitsBatch := func(l servers.Loss) bool { return hitsValue(l) && l.MaxUnsynced >= 2*int64(c.valueSize(t)) }
 	for _, server := range victims {
 		s := c.cluster.Servers[server]
 		c.sim.RemoveCrashPoint(server)
 		s.SetTear(disk.NoTear)
 		w.crashed = w.crashed && s.Status().LostPowerAt >= began
 		w.isTorn = w.isTorn && slices.ContainsFunc(s.Status().Losses, hitsValue)
+		w.isBatch = w.isBatch || slices.ContainsFunc(s.Status().Losses, hitsBatch)
 	}
 	return w
 }

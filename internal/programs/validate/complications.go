@@ -1,0 +1,155 @@
+package validate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/programs/workload"
+)
+
+// A complication is a way to make recovery harder than it is after a single torn record. It gets a round of its own in
+// a [tornWriteCheck], because it could hide the bugs that a plain round finds. Whether it takes effect depends on how
+// the program batches and restarts, so the check counts either way.
+type complication int
+
+const (
+	noComplication    complication = iota
+	interruptedRepair              // The power fails again while the server repairs its log.
+	tornBatch                      // Intact records follow the damaged one.
+	unsyncedRecord                 // The server restarts with a record that is only in the page cache.
+)
+
+// runComplication runs the round for the complication of a tear, if it has one.
+func (c *tornWriteCheck) runComplication(t tear) {
+	if c.needsAllPeers {
+		return
+	}
+	logSync := slices.Max(c.logSyncs)
+	switch t.complication {
+	case interruptedRepair:
+		c.runRound(logSync, t, interruptedRepair)
+	case tornBatch:
+		w := c.runRound(logSync, t, tornBatch)
+		if w.isTorn && !w.isBatch { // Group commit often stores the first write alone, and the others together.
+			c.runRound(2*logSync, t, tornBatch)
+		}
+	case unsyncedRecord:
+		c.runUnsyncedRound(logSync)
+	}
+}
+
+// startWriters leaves only the writers running, and returns one that accepts writes. If the complication needs it, the
+// shared server first misses some writes, so that it cannot be the leader.
+func (c *tornWriteCheck) startWriters(with complication) (writable int, ok bool) {
+	q := c.quorums
+	c.awaitRecovery(c.client)
+	needsFollower := with == tornBatch || with == unsyncedRecord
+	if !needsFollower || !q.canDependOnFollower() {
+		return c.killMinority(c.client, q, 0)
+	}
+
+	follower := q.shared[0]
+	otherWriters := slices.DeleteFunc(slices.Clone(q.writers), func(server int) bool { return server == follower })
+	c.faults.Kill(follower)
+	if _, unmet := c.awaitWrites(c.client, slices.Concat(otherWriters, q.minority)); unmet != "" {
+		return 0, false
+	}
+
+	for _, server := range q.minority {
+		c.faults.Kill(server)
+	}
+	c.sim.Restart(follower)
+	accepted, unmet := c.awaitWrites(c.client, otherWriters)
+	return accepted.Server, unmet == ""
+}
+
+// canDependOnFollower reports whether the majorities share a single server, which need not be their leader.
+func (q quorums) canDependOnFollower() bool { return len(q.shared) == 1 && len(q.minority) > 0 }
+
+// interruptRepairs makes each shared server lose power in the first fsyncs of its start in turn, while no peer is up
+// to restore its log. This finds a repair that is not atomic, such as truncating the log and writing it again.
+func (c *tornWriteCheck) interruptRepairs() {
+	for _, server := range c.quorums.writers {
+		c.faults.Kill(server)
+	}
+	for _, server := range c.quorums.shared {
+		for nth := 1; nth <= maxSyncs; nth++ {
+			c.sim.Restart(server)
+			c.cluster.Servers[server].SetTear(disk.TearAllData)
+			c.sim.CrashBeforeSave(server, nth)
+
+			crashed := c.sim.Until(c.cluster.FormationTime(), func() bool { return !c.sim.IsUp(server) })
+			if !crashed { // The repair may not sync at all.
+				c.sim.RemoveCrashPoint(server)
+				c.loseUnsyncedData(server)
+				break
+			}
+		}
+	}
+}
+
+// loseUnsyncedData cuts the power of a server, so that none of its unsynced data survives.
+func (c *tornWriteCheck) loseUnsyncedData(server int) {
+	s := c.cluster.Servers[server]
+	c.sim.Step()
+	s.SetTear(disk.TearAllData)
+	c.sim.CrashNow(server)
+	s.SetTear(disk.NoTear) // The simulator may have omitted the crash.
+}
+
+// queueWrites pauses the shared servers briefly, and starts writes that they can store with one fsync when they resume.
+// It returns a function that waits for those writes.
+func (c *tornWriteCheck) queueWrites(writable int) (wait func()) {
+	const (
+		queuedWrites = 2
+		pause        = 30 * time.Millisecond // long enough for the writes to arrive, and too short for an election
+	)
+	var writes []func()
+	for range queuedWrites {
+		writer := c.connectWriter(writable)
+		writes = append(writes, func() { writer.PutFreshKey(writable) })
+	}
+
+	for _, server := range c.quorums.shared {
+		c.sim.Pause(server, pause)
+	}
+	return c.sim.InBackground(writes...)
+}
+
+// connectWriter returns a new client with medium values, which is already connected to a server.
+func (c *tornWriteCheck) connectWriter(server int) *workload.Client {
+	writer := c.workload.AddClient(workload.DefaultTimeout)
+	writer.UseValueSize(c.mediumValueSize())
+	writer.GetProbeKey(server)
+	c.awaitFollowers() // The read may go through the log.
+	return writer
+}
+
+// runUnsyncedRound kills a follower in the fsync of a write that needs its acknowledgement, and restarts it. The
+// follower must sync the record that it finds before it acknowledges it, because its power fails right afterwards.
+func (c *tornWriteCheck) runUnsyncedRound(logSync int) {
+	if !c.quorums.canDependOnFollower() {
+		return
+	}
+	writable, ok := c.startWriters(unsyncedRecord)
+	if !ok {
+		return
+	}
+	follower := c.quorums.shared[0]
+	writer := c.connectWriter(writable)
+
+	var key string
+	var acknowledged bool
+	c.faults.KillAtSync(follower, logSync)
+	awaitWrite := c.sim.InBackground(func() { key, acknowledged = writer.PutFreshKey(writable) })
+	c.sim.Until(c.cluster.Election/5, func() bool { return !c.sim.IsUp(follower) })
+	c.sim.RemoveCrashPoint(follower)
+	c.sim.Restart(follower)
+	awaitWrite()
+
+	if acknowledged {
+		c.loseUnsyncedData(follower)
+		c.requireAtReaders(key)
+	}
+}
