@@ -141,22 +141,24 @@ func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
 
 	// If every check dumped the goroutines, the watchdog would use up the little CPU time that the process gets.
 	w.sinceProgress.Restart(now)
+	var dumps [][]goroutine
 	for range dumpCount { // A single dump may find the run in a short syscall.
 		others := allGoroutines()[1:]
-		if waitsForCPU(others, w.bubble()) {
-			return false
-		}
+		dumps = append(dumps, others)
 		time.Sleep(dumpEvery)
 	}
-	return !w.progress().isBeyond(w.last)
+	return !waitsForCPU(dumps, w.bubble()) && !w.progress().isBeyond(w.last)
 }
 
-// waitsForCPU reports whether a goroutine of a bubble may be able to go on. Goroutines without a bubble count too,
-// because the runtime takes a goroutine out of its bubble while it starts or assists a garbage collection.
-func waitsForCPU(all []goroutine, bubble int) bool {
-	return slices.ContainsFunc(all, func(g goroutine) bool {
-		return (g.bubble == bubble || g.bubble == 0) && g.needsOnlyCPU()
-	})
+// waitsForCPU reports whether a goroutine of a bubble may be able to go on. The runtime takes a goroutine out of its
+// bubble while it starts or assists a garbage collection, so those without a bubble count too if every dump has one.
+func waitsForCPU(dumps [][]goroutine, bubble int) bool {
+	isBusyOutside := func(g goroutine) bool { return g.bubble == 0 && g.needsOnlyCPU() }
+	alwaysBusyOutside := true
+	for _, dump := range dumps {
+		alwaysBusyOutside = alwaysBusyOutside && slices.ContainsFunc(dump, isBusyOutside)
+	}
+	return alwaysBusyOutside || slices.ContainsFunc(inBubble(slices.Concat(dumps...), bubble), goroutine.needsOnlyCPU)
 }
 
 func (w *watchdog) stuckOutcome(timeout time.Duration) *Outcome {

@@ -68,7 +68,8 @@ func TestStatesThatOnlyNeedCPU(t *testing.T) {
 	} {
 		all := parseGoroutines("goroutine 7 [" + state + "]:\nmain.f()\n\t/src/main.go:1 +0x1\n")
 		require.Len(t, all, 1)
-		require.Equal(t, want, waitsForCPU(all, 1), state)
+		require.Equal(t, want, waitsForCPU([][]goroutine{all, all}, 1), state)
+		require.Equal(t, want && all[0].bubble == 1, waitsForCPU([][]goroutine{nil, all}, 1), "once: %s", state)
 	}
 }
 

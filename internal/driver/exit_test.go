@@ -22,6 +22,10 @@ func TestOnlyTheRuntimeRunsOutOfMemory(t *testing.T) {
 	}
 }
 
+func TestSilentWorkerHasNoVerdict(t *testing.T) {
+	require.True(t, exit{err: errSilent}.failure().External)
+}
+
 func TestDataRace(t *testing.T) {
 	f := exit{err: errors.New("exit status 66"), output: `something the implementation printed
 ==================
