@@ -144,6 +144,9 @@ const (
 	// FactDuplicateAfterDisconnect is a put or delete that took effect a second time after connections between the
 	// servers were reset while the write was pending. The second execution must explain all results for the key.
 	FactDuplicateAfterDisconnect FactKind = "duplicate-after-disconnect"
+	// FactUnsyncedAfterRestart is a missing write that a follower was about to sync when it was killed. The write was
+	// acknowledged once the follower had restarted, and a power loss then destroyed unsynced data on that server.
+	FactUnsyncedAfterRestart FactKind = "unsynced-after-restart"
 )
 
 var factKinds = []FactKind{
@@ -159,4 +162,5 @@ var factKinds = []FactKind{
 	FactUnknownCandidate, FactUncommittedRemoval, FactWaitsInOldConfiguration, FactAsksFormerVoters,
 	FactFormerVoterDisrupts, FactAcknowledgedBeforeWipe,
 	FactLostRename, FactStaleReadInPartition, FactDuplicateInPartition, FactDuplicateAfterDisconnect,
+	FactUnsyncedAfterRestart,
 }

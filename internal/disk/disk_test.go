@@ -227,6 +227,17 @@ func TestTearWritesLosesRewrittenData(t *testing.T) {
 	}
 }
 
+func TestLoseAllDataBeforeATruncation(t *testing.T) {
+	change := func(d *Disk) { createLog(t, d, []string{"new", "spare"}).Resize(int64(len("oldnew")), nil) }
+	d := New()
+	change(d)
+	d.TearWrites(LoseAllData)
+	require.Equal(t, "a=old...", describe(d))
+
+	possible, _ := outcomes(change)
+	require.Contains(t, possible, describe(d))
+}
+
 func TestShapesOfTears(t *testing.T) {
 	page := strings.Repeat("x", PageSize-len("old"))
 	sector := strings.Repeat("x", sectorSize-len("old"))

@@ -20,6 +20,9 @@ const (
 	// TearLength ends the file within the appended data. A length only becomes durable at the end of a page or of a
 	// write. If the data has no such point, the result is that of TearLastSector.
 	TearLength
+	// LoseAllData is like TearAllData, but for a power loss that does not interrupt a write. It also affects a file
+	// that was truncated after its last write.
+	LoseAllData
 )
 
 // TearWrites is the outcome of [Disk.PowerLoss] in which everything survives, except for what the tear takes from each
@@ -34,7 +37,7 @@ func (d *Disk) TearWrites(shape Tear) (losses []Loss) {
 // tear marks the writes that a tear loses.
 func (f *File) tear(shape Tear) {
 	first, last, ok := f.changeRange()
-	if !ok {
+	if !ok && shape != LoseAllData {
 		return
 	}
 
@@ -43,7 +46,7 @@ func (f *File) tear(shape Tear) {
 		f.tearSector(last)
 	case TearFirstSector:
 		f.tearSector(first)
-	case TearAllData:
+	case TearAllData, LoseAllData:
 		f.markTorn(0, func(w write) bool { return w.data != nil })
 	case TearLength:
 		if kept, ok := f.extensionBefore(last); ok {
@@ -55,7 +58,8 @@ func (f *File) tear(shape Tear) {
 }
 
 // changeRange returns the indexes of the first and the last write whose loss would show. A log that writes whole blocks
-// ends with padding, whose loss would leave all records intact. ok is false if the last change is a truncation.
+// ends with padding, whose loss would leave all records intact. ok is false if there is no such write, or if a
+// truncation within a page follows it.
 func (f *File) changeRange() (first, last int, ok bool) {
 	first = len(f.writes)
 	durableEnd := int64(math.MaxInt64) // A resize survives with the journal, and discards the content beyond it.

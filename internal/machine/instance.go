@@ -106,11 +106,12 @@ func (in *instance) print(data []byte) {
 }
 
 // finishWrites applies the pending file records before a kill. The process has already made these changes in the real
-// directory, so the simulated disk must get them too. The pending packets are dropped. So are the fsyncs, unless a
-// change may rely on them.
+// directory, so the simulated disk must get them too. The pending packets are dropped.
+//
+// The kill comes before a pending fsync, unless a later change shows that the process had already got past it.
 func (in *instance) finishWrites() {
 	if !slices.ContainsFunc(in.pending, isChange) {
-		in.pending = slices.DeleteFunc(in.pending, isSync)
+		in.pending = slices.DeleteFunc(in.pending, isSeparateSync)
 	}
 	for _, r := range in.pending {
 		if in.exit.Err == nil { // The records after an error may name a file that the disk lacks.

@@ -92,6 +92,9 @@ func Operations(r results.Run) []string {
 	if r.Program.Snapshots > 0 {
 		kinds = append(kinds, snapshotTransfer)
 	}
+	if r.Program.WritesAcrossKills > 0 {
+		kinds = append(kinds, "write during a follower's restart")
+	}
 	if r.Program.Watched > 0 {
 		kinds = append(kinds, "watch")
 	}

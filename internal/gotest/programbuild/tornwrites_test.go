@@ -19,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/testenv"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
@@ -102,7 +103,9 @@ func buildKVD(t *testing.T) (path string) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
 	wal := filepath.Join(dir, "wal.h")
 	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
-		"if (buffer.empty()) return;"+syncMetadata+writeHeader+"write_buffer();")
+		"if (buffer.empty()) return;"+syncMetadata+writeHeader+`write_buffer(); if (!getenv("DSYNC"))`)
+	replaceInFile(t, wal, "path, O_RDWR", `path, (getenv("DSYNC") ? O_DSYNC : 0) | O_RDWR`)
+	replaceInFile(t, wal, "check(pwrite(fd", `if (!getenv("UNSYNCED")) check(pwrite(fd`)
 	replaceInFile(t, wal, "check(ftruncate", mishandleTornRecord+"check(ftruncate")
 	replaceInFile(t, wal, syncAtStart, `if (!getenv("UNSYNCED") || valid < size) `+syncAtStart)
 	replaceInFile(t, filepath.Join(dir, "main.cc"), "std::replace(", skipLongValues+"std::replace(")
@@ -183,6 +186,19 @@ func TestTornRecords(t *testing.T) {
 			}
 		}
 	})
+	t.Run("the server does not sync when it starts", func(t *testing.T) {
+		run := storeRun{servers: 3, seed: 2, steps: probeTornWrites}
+		r := run.on(t, withEnv("UNSYNCED=1"))
+		requireFailure(t, r, rules.Linearizability, "did not fsync what it found")
+		require.NotContains(t, r.Failure.String(), "torn write")
+		require.Contains(t, r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart)
+
+		for _, p := range []programs.Setup{correct, withEnv("UNSYNCED=1", "DSYNC=1")} {
+			r = run.on(t, p)
+			require.Nil(t, r.Failure)
+			require.Equal(t, 1, r.Program.WritesAcrossKills)
+		}
+	})
 	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("KEEP=1", "META=3"))
 		requireFailure(t, r, rules.Linearizability, "torn write")
@@ -206,7 +222,6 @@ func TestTornRecords(t *testing.T) {
 		"the server accepts the damaged record":   {5, 1000, nil, "ACCEPT=1"},
 		"the server rewrites its log in place":    {1, 1000, nil, "REWRITE=1"},
 		"intact records follow the damaged one":   {4, 1000, nil, "MIDDLE=1"},
-		"the server does not sync when it starts": {2, 1000, nil, "UNSYNCED=1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run := func(env []string) *rules.Result {
@@ -214,9 +229,11 @@ func TestTornRecords(t *testing.T) {
 				p.MaxValueSize = c.valueSize
 				return storeRun{servers: 3, seed: c.seed, steps: probeTornWrites}.on(t, p)
 			}
-			requireFailure(t, run(append(c.env, c.bug)), rules.Linearizability, "torn write")
+			r := run(append(c.env, c.bug))
+			requireFailure(t, r, rules.Linearizability, "torn write")
+			require.NotContains(t, r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart)
 
-			r := run(c.env)
+			r = run(c.env)
 			require.Nil(t, r.Failure)
 			require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)])
 		})

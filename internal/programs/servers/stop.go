@@ -33,9 +33,9 @@ func (c *Cluster) endProcess(s *Server) {
 // losePower ends a process, and destroys some of the changes that it has not synced.
 func (c *Cluster) losePower(s *Server) {
 	tear := s.Status().tear
-	loss := Loss{At: c.sim.Now(), IsTorn: tear != disk.NoTear}
+	loss := Loss{At: c.sim.Now(), IsTorn: tear != disk.NoTear && tear != disk.LoseAllData}
 	var lost []disk.Loss
-	if loss.IsTorn {
+	if tear != disk.NoTear {
 		lost = s.Machine.TearWrites(tear)
 	} else {
 		lost = s.Machine.LosePower()

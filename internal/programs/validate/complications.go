@@ -4,8 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/disk"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
+	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
 // A complication is a way to make recovery harder than it is after a single torn record. It gets a round of its own in
@@ -20,7 +22,8 @@ const (
 	unsyncedRecord                 // The server restarts with a record that is only in the page cache.
 )
 
-// runComplication runs the round for the complication of a tear, if it has one.
+// runComplication runs the rounds for the complication of a tear, if it has one. A plain round follows each tear at
+// once, because a leader would restore what the server loses at any other restart.
 func (c *tornWriteCheck) runComplication(t tear) {
 	if c.needsAllPeers {
 		return
@@ -29,10 +32,14 @@ func (c *tornWriteCheck) runComplication(t tear) {
 	switch t.complication {
 	case interruptedRepair:
 		c.runRound(logSync, t, interruptedRepair)
+		c.runPlainRound()
 	case tornBatch:
 		w := c.runRound(logSync, t, tornBatch)
+		c.runPlainRound()
 		if w.isTorn && !w.isBatch { // Group commit often stores the first write alone, and the others together.
-			c.runRound(2*logSync, t, tornBatch)
+			secondLogSync := 2 * logSync // Any fsyncs after that of the log wait for the commit.
+			c.runRound(secondLogSync, t, tornBatch)
+			c.runPlainRound()
 		}
 	case unsyncedRecord:
 		c.runUnsyncedRound(logSync)
@@ -89,13 +96,16 @@ func (c *tornWriteCheck) interruptRepairs() {
 	}
 }
 
-// loseUnsyncedData cuts the power of a server, so that none of its unsynced data survives.
-func (c *tornWriteCheck) loseUnsyncedData(server int) {
+// loseUnsyncedData cuts the power of a server, and reports whether that has destroyed any data. The names and lengths
+// of its files survive.
+func (c *tornWriteCheck) loseUnsyncedData(server int) (lost bool) {
 	s := c.cluster.Servers[server]
 	c.sim.Step()
-	s.SetTear(disk.TearAllData)
+	lossesBefore := len(s.Status().Losses)
+	s.SetTear(disk.LoseAllData)
 	c.sim.CrashNow(server)
 	s.SetTear(disk.NoTear) // The simulator may have omitted the crash.
+	return len(s.Status().Losses) > lossesBefore
 }
 
 // queueWrites pauses the shared servers briefly, and starts writes that they can store with one fsync when they resume.
@@ -143,13 +153,27 @@ func (c *tornWriteCheck) runUnsyncedRound(logSync int) {
 	var acknowledged bool
 	c.faults.KillAtSync(follower, logSync)
 	awaitWrite := c.sim.InBackground(func() { key, acknowledged = writer.PutFreshKey(writable) })
-	c.sim.Until(c.cluster.Election/5, func() bool { return !c.sim.IsUp(follower) })
+	wasKilled := c.sim.Until(c.cluster.Election/5, func() bool { return !c.sim.IsUp(follower) })
 	c.sim.RemoveCrashPoint(follower)
 	c.sim.Restart(follower)
 	awaitWrite()
 
-	if acknowledged {
-		c.loseUnsyncedData(follower)
-		c.requireAtReaders(key)
+	if !wasKilled || !acknowledged {
+		return
 	}
+	c.evidence.WritesAcrossKills++
+	lost := c.loseUnsyncedData(follower)
+	if lost {
+		c.unsyncedKey = key
+	}
+	c.requireAtReaders(key)
+}
+
+// missesUnsyncedKey detects [raftiface.FactUnsyncedAfterRestart].
+func (v *Validator) missesUnsyncedKey(r *rules.Result) bool {
+	if v.unsyncedKey == "" || !mayBeStaleRead(r) {
+		return false
+	}
+	hasOtherKey := func(op checker.Operation) bool { return op.Input.Key != v.unsyncedKey }
+	return !slices.ContainsFunc(r.Check.Contradiction.Operations, hasOtherKey)
 }

@@ -53,6 +53,7 @@ type tornWriteCheck struct {
 	needsAllPeers bool
 	// isComplete means that every step so far has had its intended effect. Otherwise the check does not count.
 	isComplete bool
+	isCounted  bool // The check counts at most once.
 }
 
 // checkTornWrites checks [scenario.TornWrites].
@@ -78,16 +79,16 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	// The write of each round follows the previous tear, and precedes the round's own. Recovery must keep both kinds.
 	c.tearLog(first)
 	c.tearLog(second)
-	c.runComplication(first)
-	c.runComplication(second)
 	if c.needsAllPeers { // A loss then only shows if no log is intact.
 		for _, server := range v.cluster.MemberIDs() {
 			c.tearEachSync(server, first)
 		}
 	}
-	c.runLastRound()
-
+	c.runPlainRound()
 	c.countIfComplete()
+
+	c.runComplication(first)
+	c.runComplication(second)
 	v.awaitRecovery(client)
 }
 
@@ -95,7 +96,8 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 func (c *tornWriteCheck) expect(hadEffect bool) { c.isComplete = c.isComplete && hadEffect }
 
 func (c *tornWriteCheck) countIfComplete() {
-	if c.isComplete {
+	if c.isComplete && !c.isCounted {
+		c.isCounted = true
 		c.sim.CountGuarantee(scenario.TornWrites)
 	}
 }
@@ -173,8 +175,8 @@ func (c *tornWriteCheck) runRound(nth int, t tear, with complication) tornWrite 
 	return w
 }
 
-// runLastRound is a round in which the writers are killed right after their acknowledgement, without a tear.
-func (c *tornWriteCheck) runLastRound() {
+// runPlainRound is a round in which the writers are killed right after their acknowledgement, without a tear.
+func (c *tornWriteCheck) runPlainRound() {
 	writable, ok := c.startWriters(noComplication)
 	c.expect(ok)
 	if !ok {

@@ -29,6 +29,8 @@ type Validator struct {
 	evidence        rules.ProgramEvidence // the validator's own counts
 	notes           []string              // hints for the result
 	corruption      corruptionState
+	// unsyncedKey was acknowledged by a restarted follower that then lost unsynced data. It is "" if there is none.
+	unsyncedKey string
 }
 
 // New returns a validator for the given parts of a run.
