@@ -113,6 +113,7 @@ var findings = map[string][]finding{
 	},
 	"ovsdb": {
 		{words: "failed_write.py", pattern: `advances commit index`},
+		{words: "unsynced.py", pattern: `uuid.*\nsyncs by the restarted follower: 0`},
 		{words: "repeated.py", pattern: `rows: [2-9]`},
 		{words: "backlog.json", property: "Service Liveness", pattern: `(?s)raft-backlog-kB:\d{5}.*rejecting term`},
 	},

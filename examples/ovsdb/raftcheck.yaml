@@ -16,6 +16,9 @@ client:
   command: /usr/bin/python3 client.py
   operations: [get, put]
 known:
+  - property: Linearizability
+    fact: unsynced-after-restart
+    reason: a restarted follower acknowledges entries that it has read from its log file, without syncing that file
   - property: Recovery
     pattern: advances commit index|skips past expected index
     reason: a follower keeps an entry in memory that it could not write, so its log file later has a gap
