@@ -42,10 +42,13 @@ def insert_across_restart():
     subprocess.run(["ovsdb-tool", "join-cluster", "follower.db", "KV", FOLLOWER, LEADER], check=True)
     start("leader")
     follower = start("follower")
-    insert("first").wait()  # The follower has now synced all earlier entries.
+    if insert("first").wait() != 0:  # Afterwards, the follower has synced all earlier entries.
+        sys.exit("the first insert failed")
 
     killer = spawn(*STRACE, "-e", "inject=fsync:error=EIO:signal=KILL", "-p", str(follower.pid), stderr=subprocess.PIPE)
-    print(killer.stderr.readline().decode().strip())  # strace has attached.
+    message = killer.stderr.readline().decode().strip()
+    if "attached" not in message:
+        sys.exit(f"{message}\nstrace could not attach to the follower; run this script as root")
     pending = insert("second")
     follower.wait(timeout=60)
 

@@ -16,7 +16,7 @@ import (
 // conditions returns what a run of this task has tested.
 func (s *task) conditions(r results.Run) saved.Conditions {
 	c := saved.Conditions{
-		Version: project.Version(), Declared: s.declared(), Operations: saved.Operations(r),
+		Version: project.Version(), Declared: s.declared(), Operations: saved.NeededOperations(r),
 		Decoded: r.MessagesRead > 0, Unreadable: r.Unreadable, IncompleteRules: r.IncompleteRules,
 	}
 	c.AddUnmet(r)

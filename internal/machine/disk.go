@@ -25,10 +25,9 @@ func isChange(r protocol.Record) bool {
 
 func isSync(r protocol.Record) bool { return r.Kind == protocol.Sync || r.Kind == protocol.SyncAll }
 
-// isSeparateSync reports whether a kill can come between a sync and the writes that it covers. The sync of a range may
-// be part of a write with O_DSYNC, which the kernel completes.
+// isSeparateSync reports whether a kill can come between a sync and the writes that it covers.
 func isSeparateSync(r protocol.Record) bool {
-	return r.Kind == protocol.SyncAll || r.Kind == protocol.Sync && len(r.Sync().Range) == 0
+	return r.Kind == protocol.SyncAll || r.Kind == protocol.Sync && !r.Sync().InWrite
 }
 
 // applyToDisk applies a record on the simulated disk. It ignores records that are not about files.

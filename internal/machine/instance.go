@@ -106,13 +106,10 @@ func (in *instance) print(data []byte) {
 }
 
 // finishWrites applies the pending file records before a kill. The process has already made these changes in the real
-// directory, so the simulated disk must get them too. The pending packets are dropped.
-//
-// The kill comes before a pending fsync, unless a later change shows that the process had already got past it.
+// directory, so the simulated disk must get them too. The pending packets are dropped, and so is an fsync, at which
+// the process is still waiting.
 func (in *instance) finishWrites() {
-	if !slices.ContainsFunc(in.pending, isChange) {
-		in.pending = slices.DeleteFunc(in.pending, isSeparateSync)
-	}
+	in.pending = slices.DeleteFunc(in.pending, isSeparateSync)
 	for _, r := range in.pending {
 		if in.exit.Err == nil { // The records after an error may name a file that the disk lacks.
 			in.applyToDisk(r)

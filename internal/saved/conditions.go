@@ -10,6 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/yamlname"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Conditions say what a run has tested. A run that passes under other conditions says nothing about a saved failure.
@@ -22,7 +23,7 @@ type Conditions struct {
 	Declared map[string]string `json:"declared,omitempty"`
 	// Known has a hash of each known issue.
 	Known []string `json:"known,omitempty"`
-	// Operations is the result of the function [Operations], less what [Conditions.AddVariation] has removed.
+	// Operations is the result of [NeededOperations], less what [Conditions.AddVariation] has removed.
 	Operations []string `json:"operations,omitempty"`
 	// Decoded means that some messages could be decoded. The other two fields are those of [results.Run].
 	Decoded         bool             `json:"decoded,omitempty"`
@@ -77,7 +78,20 @@ func (f *Failure) NotReachedBy(r results.Run) string {
 	return ""
 }
 
-const snapshotTransfer = "snapshot transfer"
+const (
+	snapshotTransfer = "snapshot transfer"
+	writeAcrossKill  = "write during a follower's restart"
+)
+
+// NeededOperations returns the [Operations] of a failed run that a fix must keep. A correct server need not complete a
+// write while its quorum is down, so that only counts for the bug that it reveals.
+func NeededOperations(r results.Run) []string {
+	kinds := Operations(r)
+	if r.Failure != nil && slices.Contains(r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart) {
+		return kinds
+	}
+	return slices.DeleteFunc(kinds, func(kind string) bool { return kind == writeAcrossKill })
+}
 
 // Operations returns the kinds of operations that the clients and the administrator have completed in a run. The
 // check of torn writes and snapshot transfers count too, because an edit to the program can turn them off.
@@ -93,7 +107,7 @@ func Operations(r results.Run) []string {
 		kinds = append(kinds, snapshotTransfer)
 	}
 	if r.Program.WritesAcrossKills > 0 {
-		kinds = append(kinds, "write during a follower's restart")
+		kinds = append(kinds, writeAcrossKill)
 	}
 	if r.Program.Watched > 0 {
 		kinds = append(kinds, "watch")

@@ -8,10 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 func example() Failure {
@@ -115,4 +117,15 @@ func TestReadSaysWhereAFailureHasMoved(t *testing.T) {
 	require.NoError(t, runfile.SetAside(dir))
 	_, err := Read(dir)
 	require.ErrorContains(t, err, "moved that failure to "+runfile.EarlierDir(dir))
+}
+
+func TestOnlyItsOwnBugNeedsAWriteAcrossAKill(t *testing.T) {
+	var r results.Run
+	r.Program = &rules.ProgramEvidence{WritesAcrossKills: 1}
+	r.Failure = &rules.Failure{Property: rules.Linearizability}
+	require.Equal(t, []string{writeAcrossKill}, Operations(r))
+	require.Empty(t, NeededOperations(r))
+
+	r.Failure.Kinds = []raftiface.FactKind{raftiface.FactUnsyncedAfterRestart}
+	require.Equal(t, []string{writeAcrossKill}, NeededOperations(r))
 }

@@ -27,7 +27,9 @@ func (s *Sim) checkHistory(r *rules.Result) {
 	before := *r
 	r.CheckHistory()
 
-	isReplaced := before.Failure != nil && r.Failure != before.Failure
+	// A probe that ends the run with Linearizability has only noticed what the checker now describes.
+	hadOtherFailure := before.Failure != nil && before.Failure.Property != rules.Linearizability
+	isReplaced := hadOtherFailure && r.Failure != before.Failure
 	if isReplaced && s.IsExcused(r) && !s.IsExcused(&before) {
 		r.Failure = before.Failure
 	}

@@ -188,8 +188,12 @@ func TestTornRecords(t *testing.T) {
 	})
 	t.Run("the server does not sync when it starts", func(t *testing.T) {
 		run := storeRun{servers: 3, seed: 2, steps: probeTornWrites}
-		r := run.on(t, withEnv("UNSYNCED=1"))
-		requireFailure(t, r, rules.Linearizability, "did not fsync what it found")
+		p := withEnv("UNSYNCED=1")
+		p.Known = []raftiface.KnownIssue{
+			{Property: "Linearizability", Fact: raftiface.FactUnsyncedAfterRestart, Reason: "no fsync at the start"},
+		}
+		r := run.on(t, p)
+		requireFailure(t, r, rules.Linearizability, "^stale read.*did not fsync what it found")
 		require.NotContains(t, r.Failure.String(), "torn write")
 		require.Contains(t, r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart)
 

@@ -65,9 +65,10 @@ type Status struct {
 
 // A Loss describes the unsynced changes that a power loss has destroyed.
 type Loss struct {
-	At          time.Duration
-	IsTorn      bool  // see [Server.SetTear]
-	MaxUnsynced int64 // the most unsynced bytes that any of the damaged files had
+	At           time.Duration
+	IsTorn       bool  // see [Server.SetTear]
+	MaxUnsynced  int64 // the most unsynced bytes that any of the damaged files had
+	MaxInherited int64 // the same among the files whose first lost write came from an earlier process
 	machine.Losses
 }
 

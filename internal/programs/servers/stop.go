@@ -42,6 +42,9 @@ func (c *Cluster) losePower(s *Server) {
 	}
 	for _, l := range lost {
 		loss.MaxUnsynced = max(loss.MaxUnsynced, l.Unsynced)
+		if l.Killed {
+			loss.MaxInherited = max(loss.MaxInherited, l.Unsynced)
+		}
 	}
 	if len(lost) > 0 {
 		loss.Losses = machine.DescribeLosses(lost)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/disk"
+	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
@@ -21,6 +22,9 @@ const (
 	tornBatch                      // Intact records follow the damaged one.
 	unsyncedRecord                 // The server restarts with a record that is only in the page cache.
 )
+
+// deliveryTime is long enough for the messages of a write to arrive, and too short for an election.
+const deliveryTime = 30 * time.Millisecond
 
 // runComplication runs the rounds for the complication of a tear, if it has one. A plain round follows each tear at
 // once, because a leader would restore what the server loses at any other restart.
@@ -96,40 +100,34 @@ func (c *tornWriteCheck) interruptRepairs() {
 	}
 }
 
-// loseUnsyncedData cuts the power of a server, and reports whether that has destroyed any data. The names and lengths
-// of its files survive.
-func (c *tornWriteCheck) loseUnsyncedData(server int) (lost bool) {
+// loseUnsyncedData cuts the power of a server, so that only the names and lengths of its files are up to date.
+func (c *tornWriteCheck) loseUnsyncedData(server int) {
 	s := c.cluster.Servers[server]
 	c.sim.Step()
-	lossesBefore := len(s.Status().Losses)
 	s.SetTear(disk.LoseAllData)
 	c.sim.CrashNow(server)
 	s.SetTear(disk.NoTear) // The simulator may have omitted the crash.
-	return len(s.Status().Losses) > lossesBefore
 }
 
 // queueWrites pauses the shared servers briefly, and starts writes that they can store with one fsync when they resume.
 // It returns a function that waits for those writes.
 func (c *tornWriteCheck) queueWrites(writable int) (wait func()) {
-	const (
-		queuedWrites = 2
-		pause        = 30 * time.Millisecond // long enough for the writes to arrive, and too short for an election
-	)
+	const queuedWrites = 2
 	var writes []func()
 	for range queuedWrites {
-		writer := c.connectWriter(writable)
+		writer := c.connectWriter(writable, workload.DefaultTimeout)
 		writes = append(writes, func() { writer.PutFreshKey(writable) })
 	}
 
 	for _, server := range c.quorums.shared {
-		c.sim.Pause(server, pause)
+		c.sim.Pause(server, deliveryTime)
 	}
 	return c.sim.InBackground(writes...)
 }
 
 // connectWriter returns a new client with medium values, which is already connected to a server.
-func (c *tornWriteCheck) connectWriter(server int) *workload.Client {
-	writer := c.workload.AddClient(workload.DefaultTimeout)
+func (c *tornWriteCheck) connectWriter(server int, timeout time.Duration) *workload.Client {
+	writer := c.workload.AddClient(timeout)
 	writer.UseValueSize(c.mediumValueSize())
 	writer.GetProbeKey(server)
 	c.awaitFollowers() // The read may go through the log.
@@ -147,24 +145,34 @@ func (c *tornWriteCheck) runUnsyncedRound(logSync int) {
 		return
 	}
 	follower := c.quorums.shared[0]
-	writer := c.connectWriter(writable)
+	writer := c.connectWriter(writable, max(workload.DefaultTimeout, c.cluster.RecoveryTime()))
 
 	var key string
 	var acknowledged bool
+	var returnedAt time.Duration
 	c.faults.KillAtSync(follower, logSync)
-	awaitWrite := c.sim.InBackground(func() { key, acknowledged = writer.PutFreshKey(writable) })
+	awaitWrite := c.sim.InBackground(func() {
+		key, acknowledged = writer.PutFreshKey(writable)
+		returnedAt = c.sim.Now()
+	})
 	wasKilled := c.sim.Until(c.cluster.Election/5, func() bool { return !c.sim.IsUp(follower) })
 	c.sim.RemoveCrashPoint(follower)
+	c.sim.Sleep(deliveryTime) // An acknowledgement by the killed process would be a different bug.
 	c.sim.Restart(follower)
 	awaitWrite()
-
-	if !wasKilled || !acknowledged {
+	if !acknowledged {
 		return
 	}
-	c.evidence.WritesAcrossKills++
-	lost := c.loseUnsyncedData(follower)
-	if lost {
-		c.unsyncedKey = key
+
+	c.loseUnsyncedData(follower)
+	status := c.cluster.Servers[follower].Status()
+	if wasKilled && returnedAt > status.StartedAt {
+		c.evidence.WritesAcrossKills++
+		minBytes := max(1, int64(c.mediumValueSize()/2)) // The program may compress the value.
+		hitsRecord := func(l servers.Loss) bool { return l.At >= returnedAt && l.MaxInherited >= minBytes }
+		if slices.ContainsFunc(status.Losses, hitsRecord) {
+			c.unsyncedKey = key
+		}
 	}
 	c.requireAtReaders(key)
 }

@@ -110,7 +110,7 @@ func (f *File) Write(fd uintptr, data []byte, at int64) (uintptr, syscall.Errno)
 	f.reportWrite(int64(offset), data[:n])
 	if f.Flags&syscall.O_DSYNC != 0 {
 		onlyData := f.Flags&syscall.O_SYNC != syscall.O_SYNC
-		f.syncPages(offset, n, SyncStart(writes), onlyData)
+		f.syncPages(offset, n, protocol.SyncArgs{OnlyData: onlyData, InWrite: true, Writes: writes})
 	}
 	return n, 0
 }
@@ -133,15 +133,12 @@ func (f *File) fitOnFullDisk(fd uintptr, data []byte, offset int64) []byte {
 	return data[:room]
 }
 
-// syncPages reports a sync that leaves the other pages of the file unsynced.
-func (f *File) syncPages(offset, length uintptr, start SyncStart, onlyData bool) {
+// syncPages reports a sync that leaves the other pages of the file unsynced. It sets the File and the Range of args.
+func (f *File) syncPages(offset, length uintptr, args protocol.SyncArgs) {
 	part := (*[16]byte)(unsafe.Pointer(&[2]uint64{uint64(offset), uint64(length)}))
-	reportSync(protocol.SyncArgs{
-		File:     f.number,
-		OnlyData: onlyData,
-		Writes:   int64(start),
-		Range:    part[:],
-	}.Record())
+	args.File = f.number
+	args.Range = part[:]
+	reportSync(args.Record())
 }
 
 // A SyncStart is the number of writes before a sync began. The sync does not cover later writes.

@@ -25,13 +25,11 @@ func BeforeChange() {
 	}
 }
 
-// reportSync reports a completed sync. If there may be untracked writes, it waits for the test, which may cut the power
-// just before or just after the sync.
+// reportSync reports a completed sync, and waits for the test, which may end the process just before or just after it.
+// A kill keeps the real files, so they must not have any later changes.
 func reportSync(r protocol.Record) {
 	Report(r)
-	if hasUntrackedWrites {
-		askTest(protocol.Record{Kind: protocol.Waiting})
-	}
+	askTest(protocol.Record{Kind: protocol.Waiting})
 }
 
 // A Range is a range of virtual addresses. Its Record methods only update this package's list of file mappings, after
@@ -185,7 +183,7 @@ func (r Range) EndSync(start SyncStart) (err syscall.Errno) {
 
 		const onlyData = true
 		offset, length := m.overlap(r)
-		m.syncPages(offset, length, start, onlyData)
+		m.syncPages(offset, length, protocol.SyncArgs{OnlyData: onlyData, Writes: int64(start)})
 	})
 	return err
 }

@@ -342,18 +342,28 @@ func (r Record) Resize() ResizeArgs {
 type SyncArgs struct {
 	File     int64
 	OnlyData bool   // as in fdatasync
+	InWrite  bool   // The sync is part of a write with O_SYNC or O_DSYNC.
 	Writes   int64  // the number of the process's Write records before the fsync began
 	Range    []byte // empty for the whole file, or an offset and a length as two native int64
 }
 
+// These bits encode the flags of [SyncArgs].
+const (
+	syncOnlyData = 1 << iota
+	syncInWrite
+)
+
 // Record encodes the arguments.
 func (x SyncArgs) Record() Record {
-	return Record{Kind: Sync, a: x.File, b: boolWord(x.OnlyData), c: x.Writes, Data: x.Range}
+	flags := boolWord(x.OnlyData)*syncOnlyData | boolWord(x.InWrite)*syncInWrite
+	return Record{Kind: Sync, a: x.File, b: flags, c: x.Writes, Data: x.Range}
 }
 
 // Sync decodes a record of the kind [Sync].
 func (r Record) Sync() SyncArgs {
-	return SyncArgs{File: r.a, OnlyData: r.b == 1, Writes: r.c, Range: r.Data}
+	return SyncArgs{
+		File: r.a, OnlyData: r.b&syncOnlyData != 0, InWrite: r.b&syncInWrite != 0, Writes: r.c, Range: r.Data,
+	}
 }
 
 // FailedArgs are the arguments of [Failed], which reports a syscall that has failed because of SetDisk or FailDisk.
