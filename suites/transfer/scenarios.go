@@ -15,7 +15,7 @@ func around(c *cluster.Cluster) {
 	for range 9 {
 		c.Commit(c.Size())
 		leader := c.CheckOneLeader()
-		next := c.NextAfter(leader, 1+c.Rand.IntN(2))
+		next := c.NextAfter(leader, 1+c.Rand.IntN(c.Size()-1))
 		taken := c.StartMany(leader, 1+c.Rand.IntN(8))
 		if !c.CheckTransfer(leader, next) {
 			continue

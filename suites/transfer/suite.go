@@ -21,7 +21,7 @@ var Suite = scenario.Suite{
 			Claim: "Without faults, the chosen replica soon becomes leader, " +
 				"and commands that the old leader accepted are committed.",
 			Paper:    "thesis §3.10",
-			Replicas: 3,
+			Replicas: 5, // With three, the vote of the old leader would hide followers that refuse theirs.
 			Needs:    needed,
 			Run:      around,
 		},
