@@ -80,6 +80,7 @@ var findings = map[string][]finding{
 		{words: "TestLeadsTermTwice", isTest: true},
 		{words: "TestSoleVoterReadsEarly", isTest: true},
 		{words: "lost_rename.py", pattern: `\[30, 30, 1\]`},
+		{words: "etcd unsynced.json", property: "Linearizability", fact: raftiface.FactUnsyncedAfterRestart},
 		{words: "etcd repeated", pattern: `got 2 puts`},
 		{words: "etcd serializable.json", property: "Linearizability", fact: raftiface.FactStaleReadInPartition},
 		{words: "etcd 14370.json", property: "Linearizability", pattern: `member/wal/\S+\.wal`},

@@ -22,6 +22,10 @@ func withKnownIssues(p programiface.Program) programiface.Program {
 		})
 	}
 	p.Known = append(p.Known, raftiface.KnownIssue{
+		Property: "Linearizability", Fact: raftiface.FactUnsyncedAfterRestart,
+		Reason: "a restarted follower acknowledges entries that it has read from its WAL, without syncing the WAL",
+	})
+	p.Known = append(p.Known, raftiface.KnownIssue{
 		Property: "Panic", Pattern: "failed to find local ID in cluster members",
 		Reason: "a server that was just removed panics if a client asks for its status",
 		URL:    "https://github.com/etcd-io/etcd/issues/21966",
@@ -34,6 +38,12 @@ func TestUpgrade(t *testing.T) {
 	p := withKnownIssues(withPromises(etcd()))
 	p.UpgradeFrom = p.Main + "@v3.6.8"
 	programtest.Run(t, p)
+}
+
+// TestUnsyncedWAL passes only if raftcheck finds that the current version can lose a write after a kill and a power
+// loss. See docs/findings.md.
+func TestUnsyncedWAL(t *testing.T) {
+	findBug(t, withPromises(etcd()), "programs/PowerLosses", "Linearizability", 12)
 }
 
 // TestLostWrite passes only if raftcheck finds https://github.com/etcd-io/etcd/issues/14370: a single server
