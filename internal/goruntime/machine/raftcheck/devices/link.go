@@ -128,7 +128,14 @@ func Report(r protocol.Record) {
 	if r.Kind == protocol.Data || r.Kind == protocol.Datagram || r.Kind == protocol.Dial {
 		process.Sent(r.Kind)
 	}
-	if outbox.Size() > maxOutboxSize && Machine.Count > 0 { // A confined process must not interrupt a step.
+	if outbox.Size() > maxOutboxSize {
+		flushOutbox()
+	}
+}
+
+// flushOutbox waits until the test has applied all records.
+func flushOutbox() {
+	if Machine.Count > 0 { // A confined process must not interrupt a step.
 		askTest(protocol.Record{Kind: protocol.Waiting})
 	}
 }

@@ -29,7 +29,7 @@ func BeforeChange() {
 // A kill keeps the real files, so they must not have any later changes.
 func reportSync(r protocol.Record) {
 	Report(r)
-	askTest(protocol.Record{Kind: protocol.Waiting})
+	flushOutbox()
 }
 
 // A Range is a range of virtual addresses. Its Record methods only update this package's list of file mappings, after
