@@ -40,8 +40,8 @@ func TestUpgrade(t *testing.T) {
 	programtest.Run(t, p)
 }
 
-// TestUnsyncedWAL passes only if raftcheck finds that the current version can lose a write after a kill and a power
-// loss. See docs/findings.md.
+// TestUnsyncedWAL looks for a lost write in the current version. With testdata/unsynced.json, it shows the one that
+// follows a kill and a power loss. See docs/findings.md.
 func TestUnsyncedWAL(t *testing.T) {
 	findBug(t, withPromises(etcd()), "programs/PowerLosses", "Linearizability", 12)
 }

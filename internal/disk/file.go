@@ -322,6 +322,7 @@ func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
 		loss.IsZeroed = f.durable.isZero(first.at, len(first.data))
 		loss.Caller = first.caller
 		loss.Killed = first.kills < f.disk.kills
+		loss.KillsSince = f.disk.kills - first.kills
 		loss.Rule = NeedsFileSync
 		if f.failure != 0 {
 			loss.Rule = f.failure

@@ -75,6 +75,7 @@ type Loss struct {
 
 	Lost, Unsynced int64  // numbers of bytes, for the kind Write
 	Offset         int64  // of the first lost write
+	KillsSince     int    // the calls of [Disk.Kill] since that write
 	Length         int64  // of the file after the power loss
 	IsZeroed       bool   // the file now has only zeros in place of that write
 	FailedSync     Caller // for the rules SyncFailed and CloseFailed

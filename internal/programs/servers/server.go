@@ -68,7 +68,7 @@ type Loss struct {
 	At           time.Duration
 	IsTorn       bool  // see [Server.SetTear]
 	MaxUnsynced  int64 // the most unsynced bytes that any of the damaged files had
-	MaxInherited int64 // the same among the files whose first lost write came from an earlier process
+	MaxInherited int64 // the same among the files whose first lost write came from the previous process
 	machine.Losses
 }
 

@@ -42,7 +42,7 @@ func (c *Cluster) losePower(s *Server) {
 	}
 	for _, l := range lost {
 		loss.MaxUnsynced = max(loss.MaxUnsynced, l.Unsynced)
-		if l.Killed {
+		if l.KillsSince == 1 {
 			loss.MaxInherited = max(loss.MaxInherited, l.Unsynced)
 		}
 	}

@@ -171,17 +171,37 @@ func (c *tornWriteCheck) runUnsyncedRound(logSync int) {
 		minBytes := max(1, int64(c.mediumValueSize()/2)) // The program may compress the value.
 		hitsRecord := func(l servers.Loss) bool { return l.At >= returnedAt && l.MaxInherited >= minBytes }
 		if slices.ContainsFunc(status.Losses, hitsRecord) {
-			c.unsyncedKey = key
+			c.unsynced = &unsyncedWrite{
+				key: key, follower: follower, restartedAt: status.StartedAt, lostAt: status.LostPowerAt,
+			}
 		}
 	}
 	c.requireAtReaders(key)
 }
 
-// missesUnsyncedKey detects [raftiface.FactUnsyncedAfterRestart].
-func (v *Validator) missesUnsyncedKey(r *rules.Result) bool {
-	if v.unsyncedKey == "" || !mayBeStaleRead(r) {
+// An unsyncedWrite was acknowledged by a restarted follower, which then lost what its previous process had not synced.
+type unsyncedWrite struct {
+	key                 string
+	follower            int
+	restartedAt, lostAt time.Duration
+}
+
+// explains detects [raftiface.FactUnsyncedAfterRestart]. It is false if w is nil.
+func (w *unsyncedWrite) explains(r *rules.Result) bool {
+	if w == nil {
 		return false
 	}
-	hasOtherKey := func(op checker.Operation) bool { return op.Input.Key != v.unsyncedKey }
-	return !slices.ContainsFunc(r.Check.Contradiction.Operations, hasOtherKey)
+
+	// Decoded messages reveal the loss in the next election, before a client can miss the write.
+	if p := r.Failure.Property; p == rules.AcknowledgedEntries || p == rules.ElectionRestriction {
+		invalid := r.Rules.First
+		if invalid == nil || invalid.Rule != p || invalid.Event.From != w.follower || len(invalid.Against) == 0 {
+			return false
+		}
+		acknowledgedAt := invalid.Against[0].At
+		return w.restartedAt <= acknowledgedAt && acknowledgedAt <= w.lostAt && w.lostAt < invalid.Event.At
+	}
+
+	hasOtherKey := func(op checker.Operation) bool { return op.Input.Key != w.key }
+	return mayBeStaleRead(r) && !slices.ContainsFunc(r.Check.Contradiction.Operations, hasOtherKey)
 }

@@ -24,7 +24,7 @@ func (v *Validator) ExplainFailure(r *rules.Result) (bug, cause, context rules.E
 	if len(lostRenames(r, v.scopeOf(r), v.losses())) > 0 {
 		cause.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
 	}
-	if v.missesUnsyncedKey(r) {
+	if v.unsynced.explains(r) {
 		cause.Kinds = append(cause.Kinds, raftiface.FactUnsyncedAfterRestart)
 	}
 	context.Context = slices.Concat(v.suggestWriteBeforeRead(r), v.describeTornWrites(r), v.quoteLogs(r))
@@ -173,7 +173,7 @@ func (v *Validator) describeLosses(r *rules.Result) []string {
 
 // describeTornWrites names the servers that had a torn write before a client missed a write.
 func (v *Validator) describeTornWrites(r *rules.Result) []string {
-	if !isHistoryFailure(r) || v.missesUnsyncedKey(r) {
+	if !isHistoryFailure(r) || v.unsynced.explains(r) {
 		return nil
 	}
 

@@ -29,8 +29,7 @@ type Validator struct {
 	evidence        rules.ProgramEvidence // the validator's own counts
 	notes           []string              // hints for the result
 	corruption      corruptionState
-	// unsyncedKey was acknowledged by a restarted follower that then lost unsynced data. It is "" if there is none.
-	unsyncedKey string
+	unsynced        *unsyncedWrite // nil if there is none
 }
 
 // New returns a validator for the given parts of a run.
