@@ -21,9 +21,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lint, versions, packages, programs, lab, mutants, rates, mutation, variants-1, variants-2, variants-3,
-          manual, kubernetes, adapters, databases, etcd, etcd-messages, etcd-models, etcd-bugs, old-etcd, nats,
-          hashicorp, languages, ovsdb, zookeeper, ra, dqlite, galera, race, race-internal, cpython, seeds, soak]
+        part: [lint, versions, packages, programs, lab, corpus, mutants, libraries, fixes, rates, mutation, variants-1,
+          variants-2, variants-3, manual, tutorials, kubernetes, adapters, databases, etcd, etcd-messages, etcd-models,
+          etcd-bugs, old-etcd, nats, hashicorp, languages, ovsdb, zookeeper, ra, dqlite, galera, race, race-internal,
+          cpython, seeds, soak]
     steps:
       - uses: actions/checkout@v7
       - name: Find the newest Go
