@@ -13,7 +13,7 @@ func configure(env raftiface.Env, v variant, storage raft.Storage) *raft.Config 
 	c := env.Chooser
 	messageSize := raftiface.Choose[uint64](c, "MaxSizePerMsg", 512<<10, 2<<10)
 
-	// A scripted scenario runs only once by default, so most clusters have replicas of both kinds.
+	// Most scripted scenarios run only once by default, so most clusters have replicas of both kinds.
 	async := raftiface.Choose(c, "AsyncStorageWrites", noReplicas, allReplicas,
 		evenReplicas, evenReplicas, evenReplicas, evenReplicas, oddReplicas, oddReplicas, oddReplicas, oddReplicas)
 	return &raft.Config{

@@ -19,7 +19,7 @@ type Plan struct {
 	// IsSeedGiven means that the user has chosen First.
 	IsSeedGiven bool
 	// Each, if not 0, makes each scenario run for a time instead of a number of seeds, starting after its default
-	// seeds. It is the real time for a scripted scenario, and random ones get a multiple. See the function [Each].
+	// seeds. It is the real time for a scenario with one seed, and others get a multiple. See the function [Each].
 	Each time.Duration
 	// Options must be valid.
 	worker.Options

@@ -18,8 +18,8 @@ import (
 // CompareCost orders the scenarios of a suite. Those with few seeds come first, because they take the least time.
 func CompareCost(a, b scenario.Scenario) int { return cmp.Compare(max(1, a.Seeds), max(1, b.Seeds)) }
 
-// share returns how many times [Plan.Each] a scenario gets, given its default number of seeds. Only random scenarios
-// have several seeds, and those that find the most bugs have the most. They get most of the time for a
+// share returns how many times [Plan.Each] a scenario gets, given its default number of seeds. Only scenarios that
+// depend on chance have several seeds, and those that find the most bugs have the most. They get most of the time for a
 // Raft.
 func share(defaultSeeds int) time.Duration {
 	if defaultSeeds <= 1 {

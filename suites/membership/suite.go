@@ -211,6 +211,7 @@ var Suite = scenario.Suite{
 			Paper:    "§6",
 			Replicas: 6, Members: 3,
 			Needs: joint,
+			Seeds: 3, // Whether applying lags is a matter of chance, and of the options that the seed chooses.
 			Run:   electedByBoth,
 		},
 		{

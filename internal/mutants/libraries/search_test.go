@@ -197,8 +197,8 @@ func (s *search) runGroup(group []*mutant, list []trials.Trial) {
 	}
 }
 
-// isHidden reports whether the other mutants of a group have kept a scripted scenario from testing m. That happens by
-// chance in random scenarios, whose other seeds make up for it.
+// isHidden reports whether the other mutants of a group have kept a scenario with one seed from testing m. In the
+// other scenarios, that happens by chance, and further seeds make up for it.
 func (s *search) isHidden(m *mutant, trial trials.Trial, outcome trials.Outcome) bool {
 	original := s.original[trial].Run
 	isSpoiled := original.IsEvidence() && !outcome.Run.IsEvidence()
