@@ -146,6 +146,7 @@ const (
 	FactDuplicateAfterDisconnect FactKind = "duplicate-after-disconnect"
 	// FactUnsyncedAfterRestart is a missing write that a follower was about to sync when it was killed. The write was
 	// acknowledged once the follower had restarted, and a power loss then destroyed unsynced data on that server.
+	// With decoded messages, it can also appear as a violation of Acknowledged Entries or Election Restriction.
 	FactUnsyncedAfterRestart FactKind = "unsynced-after-restart"
 )
 

@@ -133,7 +133,7 @@ func Report(r protocol.Record) {
 	}
 }
 
-// flushOutbox waits until the test has applied all records.
+// flushOutbox waits until the test has applied all records, unless the process is confined.
 func flushOutbox() {
 	if Machine.Count > 0 { // A confined process must not interrupt a step.
 		askTest(protocol.Record{Kind: protocol.Waiting})

@@ -25,7 +25,7 @@ func BeforeChange() {
 	}
 }
 
-// reportSync reports a completed sync, and waits for the test, which may end the process just before or just after it.
+// reportSync reports a completed sync, and flushes the outbox because the test may end the process at that point.
 // A kill keeps the real files, so they must not have any later changes.
 func reportSync(r protocol.Record) {
 	Report(r)
