@@ -130,7 +130,7 @@ func (w *watchdog) timeout() time.Duration {
 }
 
 // stuck reports whether the run makes no progress, although it has had CPU time or cannot use any. A run that merely
-// waits for a processor is never stuck, however busy the machine is.
+// waits for a processor gets more time, until the process has used half of the timeout as CPU time.
 func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
 	if w.sinceProgress.Tick(now) <= timeout {
 		return false

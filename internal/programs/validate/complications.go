@@ -192,7 +192,7 @@ func (w *unsyncedWrite) explains(r *rules.Result) bool {
 		return false
 	}
 
-	// Decoded messages reveal the loss in the next election, before a client can miss the write.
+	// Decoded messages can reveal the loss in the next election, before a client can miss the write.
 	if p := r.Failure.Property; p == rules.AcknowledgedEntries || p == rules.ElectionRestriction {
 		invalid := r.Rules.First
 		if invalid == nil || invalid.Rule != p || invalid.Event.From != w.follower || len(invalid.Against) == 0 {

@@ -29,7 +29,7 @@ type Validator struct {
 	evidence        rules.ProgramEvidence // the validator's own counts
 	notes           []string              // hints for the result
 	corruption      corruptionState
-	unsynced        *unsyncedWrite // nil if there is none
+	unsynced        *unsyncedWrite // set once a restarted follower has lost an acknowledged record
 }
 
 // New returns a validator for the given parts of a run.
