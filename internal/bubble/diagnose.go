@@ -25,8 +25,16 @@ func diagnoseBubble(bubble int) (goroutines []goroutine, diagnosis Finding) {
 
 // sample returns n dumps of the goroutines of a bubble.
 func sample(bubble, n int) (dumps [][]goroutine) {
+	for _, dump := range sampleAll(n) {
+		dumps = append(dumps, inBubble(dump, bubble))
+	}
+	return dumps
+}
+
+// sampleAll returns n dumps of all goroutines but the caller.
+func sampleAll(n int) (dumps [][]goroutine) {
 	for range n {
-		dumps = append(dumps, inBubble(allGoroutines(), bubble))
+		dumps = append(dumps, allGoroutines()[1:])
 		time.Sleep(dumpEvery)
 	}
 	return dumps

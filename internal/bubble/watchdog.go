@@ -59,7 +59,7 @@ type watchdog struct {
 	began         time.Duration // CPU time at the start
 	last          Progress
 	sinceProgress Stopwatch     // time since the latest progress, or since the run was last found waiting for CPU
-	cpuAtProgress time.Duration // CPU time at the latest progress
+	cpuAtProgress time.Duration // CPU time at the latest progress, plus what was used during dumps since
 }
 
 func newWatchdog(l Limits, progress func() Progress, bubble func() int) *watchdog {
@@ -141,12 +141,9 @@ func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
 
 	// If every check dumped the goroutines, the watchdog would use up the little CPU time that the process gets.
 	w.sinceProgress.Restart(now)
-	var dumps [][]goroutine
-	for range dumpCount { // A single dump may find the run in a short syscall.
-		others := allGoroutines()[1:]
-		dumps = append(dumps, others)
-		time.Sleep(dumpEvery)
-	}
+	before := cpuTime()
+	dumps := sampleAll(dumpCount) // A single dump may find the run in a short syscall.
+	w.cpuAtProgress += cpuTime() - before
 	return !waitsForCPU(dumps, w.bubble()) && !w.progress().isBeyond(w.last)
 }
 

@@ -51,7 +51,9 @@ func TestStarvedRunIsOnlyStuckOnceItHasHadCPUTime(t *testing.T) {
 	}()
 
 	w := quiet(<-number, time.Hour, 0)
-	require.False(t, w.stuck(time.Now(), w.cpuAtProgress, timeout))
+	cpu := w.cpuAtProgress
+	require.False(t, w.stuck(time.Now(), cpu, timeout))
+	require.Greater(t, w.cpuAtProgress, cpu, "the dumps are not charged to the run")
 	require.Zero(t, w.sinceProgress.lasted, "the next dump is only due after another timeout")
 
 	w.sinceProgress.lasted = 2 * timeout
