@@ -255,6 +255,11 @@ func (d *Disk) commitJournal(position int) {
 	}
 }
 
+// HasUnsyncedRename reports whether a power loss could undo a rename, or a link that serves as one.
+func (d *Disk) HasUnsyncedRename() bool {
+	return slices.ContainsFunc(d.journal, func(c change) bool { return c.Kind == Rename || c.Kind == Link })
+}
+
 // SyncAll records a sync of the whole file system, as by syncfs.
 func (d *Disk) SyncAll() {
 	d.commitJournal(d.position())
@@ -271,8 +276,11 @@ func (d *Disk) Kill() { d.kills++ }
 // lost. The changes in spared survive; they are values of [Loss.Op] from an earlier replay of the same power loss. If r
 // is nil, all changes survive.
 func (d *Disk) PowerLoss(r *rand.Rand, spared ...Op) (losses []Loss) {
-	// A prefix of the journal survives. The remaining changes are undone, newest first.
-	kept := randomCutoff(r, len(d.journal))
+	return d.losePower(randomCutoff(r, len(d.journal)), r, spared)
+}
+
+// losePower is PowerLoss for a journal of which at least kept changes survive. It undoes the others, newest first.
+func (d *Disk) losePower(kept int, r *rand.Rand, spared []Op) (losses []Loss) {
 	seed := uint64(0)
 	if r != nil {
 		seed = r.Uint64()

@@ -238,6 +238,22 @@ func TestLoseAllDataBeforeATruncation(t *testing.T) {
 	require.Contains(t, possible, describe(d))
 }
 
+func TestLoseMetadata(t *testing.T) {
+	change := func(d *Disk) {
+		createLog(t, d, []string{"new"})
+		require.False(t, d.HasUnsyncedRename())
+		require.NoError(t, d.Rename("a", "b", nil))
+		require.True(t, d.HasUnsyncedRename())
+	}
+	d := New()
+	change(d)
+	d.TearWrites(LoseMetadata)
+	require.Equal(t, "a=oldnew", describe(d))
+
+	possible, _ := outcomes(change)
+	require.Contains(t, possible, describe(d))
+}
+
 func TestShapesOfTears(t *testing.T) {
 	page := strings.Repeat("x", PageSize-len("old"))
 	sector := strings.Repeat("x", sectorSize-len("old"))

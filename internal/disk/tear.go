@@ -23,11 +23,19 @@ const (
 	// LoseAllData is like TearAllData, but for a power loss that does not interrupt a write. It also affects a file
 	// that was truncated after its last write.
 	LoseAllData
+	// LoseMetadata keeps the data, but undoes every unsynced change in the journal, such as a rename.
+	LoseMetadata
 )
+
+// InterruptsWrite reports whether the shape is that of a power loss in the middle of a write.
+func (t Tear) InterruptsWrite() bool { return t != NoTear && t != LoseAllData && t != LoseMetadata }
 
 // TearWrites is the outcome of [Disk.PowerLoss] in which everything survives, except for what the tear takes from each
 // file. A log then ends with an incomplete record, which a random power loss rarely achieves.
 func (d *Disk) TearWrites(shape Tear) (losses []Loss) {
+	if shape == LoseMetadata {
+		return d.losePower(0, nil, nil)
+	}
 	for _, f := range d.All() {
 		f.tear(shape)
 	}

@@ -45,6 +45,12 @@ func (m *Machine) losePower(damage func(*disk.Disk) []disk.Loss) []disk.Loss {
 	return damage(m.files.disk)
 }
 
+// HasUnsyncedRename returns [disk.Disk.HasUnsyncedRename] for the machine's disk.
+func (m *Machine) HasUnsyncedRename() bool {
+	defer m.lock()()
+	return m.files.disk.HasUnsyncedRename()
+}
+
 // DurableSizes returns the [disk.File.DurableSize] of each file, by path.
 func (m *Machine) DurableSizes() map[string]int64 {
 	defer m.lock()()

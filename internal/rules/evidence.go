@@ -29,8 +29,9 @@ type ProgramEvidence struct {
 	WritesBetween  int `json:"writes_between"`
 	// Outages counts the servers that were unavailable while the others had to accept writes.
 	Outages int `json:"absences"`
-	// WritesAcrossKills counts the acknowledged writes for which a follower was killed before its fsync, and restarted.
-	WritesAcrossKills int `json:"writes_across_kills,omitempty"`
+	// RecoveryFault names the latest fault during a log's recovery that may have caused the run's failure. It is a key
+	// of [Result.Guarantees], or "". A sum of runs has none.
+	RecoveryFault string `json:"recovery_fault,omitempty"`
 	// Compared counts the values in the own copies of servers that were compared with a read.
 	Compared int `json:"compared"`
 	// Snapshots counts the messages with a snapshot or a part of one that began to arrive. Only a decoder shows them.
@@ -77,7 +78,6 @@ func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 		WritesInFaults:     e.WritesInFaults + other.WritesInFaults,
 		WritesBetween:      e.WritesBetween + other.WritesBetween,
 		Outages:            e.Outages + other.Outages,
-		WritesAcrossKills:  e.WritesAcrossKills + other.WritesAcrossKills,
 		Compared:           e.Compared + other.Compared,
 		Snapshots:          e.Snapshots + other.Snapshots,
 		MaxKeys:            max(e.MaxKeys, other.MaxKeys),

@@ -10,7 +10,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/yamlname"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // Conditions say what a run has tested. A run that passes under other conditions says nothing about a saved failure.
@@ -78,24 +77,34 @@ func (f *Failure) NotReachedBy(r results.Run) string {
 	return ""
 }
 
-const (
-	snapshotTransfer = "snapshot transfer"
-	writeAcrossKill  = "write during a follower's restart"
-)
+const snapshotTransfer = "snapshot transfer"
 
-// NeededOperations returns the [Operations] of a failed run that a fix must keep. A correct server need not complete a
-// write while its quorum is down, so that only counts for the bug that it reveals.
+// NeededOperations returns the [Operations] of a failed run that a fix must keep. A fault during recovery need not take
+// effect in a correct server, so its check only counts if the fault may have caused the failure.
 func NeededOperations(r results.Run) []string {
-	kinds := Operations(r)
-	if r.Failure != nil && slices.Contains(r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart) {
-		return kinds
+	kinds := basicOperations(r)
+	if r.Program != nil && r.Program.RecoveryFault != "" {
+		kinds = append(kinds, nameOfCheck(r.Program.RecoveryFault))
 	}
-	return slices.DeleteFunc(kinds, func(kind string) bool { return kind == writeAcrossKill })
+	return kinds
 }
 
-// Operations returns the kinds of operations that the clients and the administrator have completed in a run. The
-// check of torn writes and snapshot transfers count too, because an edit to the program can turn them off.
+// Operations returns the kinds of operations and checks that a run has completed.
 func Operations(r results.Run) []string {
+	kinds := basicOperations(r)
+	for _, guarantee := range slices.Sorted(maps.Keys(r.Guarantees)) {
+		if r.Guarantees[guarantee] > 0 {
+			kinds = append(kinds, nameOfCheck(guarantee))
+		}
+	}
+	return kinds
+}
+
+func nameOfCheck(guarantee string) string { return "the " + guarantee + " check" }
+
+// basicOperations returns the kinds of operations that the clients and the administrator have completed in a run. The
+// check of torn writes and snapshot transfers count too, because an edit to the program can turn them off.
+func basicOperations(r results.Run) []string {
 	kinds := slices.Clone(r.Kinds)
 	if r.Guarantees[string(scenario.TornWrites)] > 0 {
 		kinds = append(kinds, "recovery from torn writes")
@@ -105,9 +114,6 @@ func Operations(r results.Run) []string {
 	}
 	if r.Program.Snapshots > 0 {
 		kinds = append(kinds, snapshotTransfer)
-	}
-	if r.Program.WritesAcrossKills > 0 {
-		kinds = append(kinds, writeAcrossKill)
 	}
 	if r.Program.Watched > 0 {
 		kinds = append(kinds, "watch")

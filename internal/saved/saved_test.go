@@ -13,7 +13,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 func example() Failure {
@@ -119,13 +118,13 @@ func TestReadSaysWhereAFailureHasMoved(t *testing.T) {
 	require.ErrorContains(t, err, "moved that failure to "+runfile.EarlierDir(dir))
 }
 
-func TestOnlyItsOwnBugNeedsAWriteAcrossAKill(t *testing.T) {
+func TestFixOnlyNeedsTheCheckThatFailed(t *testing.T) {
 	var r results.Run
-	r.Program = &rules.ProgramEvidence{WritesAcrossKills: 1}
-	r.Failure = &rules.Failure{Property: rules.Linearizability}
-	require.Equal(t, []string{writeAcrossKill}, Operations(r))
+	r.Program = &rules.ProgramEvidence{}
+	r.Guarantees = map[string]int{"torn-batch": 1, "interrupted-repair": 0}
+	require.Equal(t, []string{"the torn-batch check"}, Operations(r))
 	require.Empty(t, NeededOperations(r))
 
-	r.Failure.Kinds = []raftiface.FactKind{raftiface.FactUnsyncedAfterRestart}
-	require.Equal(t, []string{writeAcrossKill}, NeededOperations(r))
+	r.Program.RecoveryFault = "interrupted-repair"
+	require.Equal(t, []string{"the interrupted-repair check"}, NeededOperations(r))
 }

@@ -50,6 +50,24 @@ const syncMetadata = `
 	}
 `
 
+// syncBeforeRepair is C++ that makes as many fsyncs as the variable START_SYNCS says.
+const syncBeforeRepair = `
+	for (int i = 0; getenv("START_SYNCS") && i < atoi(getenv("START_SYNCS")); i++) check(fsync(fd) == 0, "fsync");
+`
+
+// replaceLog is C++ that replaces the whole log with a renamed file if the variable RENAME is set.
+const replaceLog = `
+	if (getenv("RENAME")) {
+		std::string old(lseek(fd, 0, SEEK_END), 0);
+		check(pread(fd, old.data(), old.size(), 0) >= 0 && close(fd) == 0, "read");
+		buffer = old + buffer;
+		fd = open("next", O_RDWR | O_CREAT | O_TRUNC, 0644);
+		write_buffer();
+		static int dir = open(".", O_RDONLY);
+		return check(fsync(fd) == 0 && rename("next", name.c_str()) == 0 && fsync(dir) == 0, "replace");
+	}
+`
+
 // writeHeader is C++ that writes the beginning of a record separately if the variable SPLIT is set.
 const writeHeader = `if (getenv("SPLIT")) buffer.erase(0, write(fd, buffer.data(), 4));`
 
@@ -103,7 +121,9 @@ func buildKVD(t *testing.T) (path string) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
 	wal := filepath.Join(dir, "wal.h")
 	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
-		"if (buffer.empty()) return;"+syncMetadata+writeHeader+`write_buffer(); if (!getenv("DSYNC"))`)
+		"if (buffer.empty()) return;"+replaceLog+syncMetadata+writeHeader+`write_buffer(); if (!getenv("DSYNC"))`)
+	replaceInFile(t, wal, "int fd = -1;", "int fd = -1; std::string name;")
+	replaceInFile(t, wal, "ssize_t size =", "name = path;"+syncBeforeRepair+"ssize_t size =")
 	replaceInFile(t, wal, "path, O_RDWR", `path, (getenv("DSYNC") ? O_DSYNC : 0) | O_RDWR`)
 	replaceInFile(t, wal, "check(pwrite(fd", `if (!getenv("UNSYNCED")) check(pwrite(fd`)
 	replaceInFile(t, wal, "check(ftruncate", mishandleTornRecord+"check(ftruncate")
@@ -178,7 +198,7 @@ func TestTornRecords(t *testing.T) {
 				env = append(env, "SKIP="+status)
 			}
 			r := storeRun{seed: 1, steps: probeTornWrites}.on(t, withEnv(env...))
-			require.Equal(t, map[string]int{string(scenario.TornWrites): want}, r.Guarantees, status)
+			require.Subset(t, r.Guarantees, map[string]int{string(scenario.TornWrites): want}, status)
 			if status == "200 OK" {
 				requireFailure(t, r, rules.Linearizability, "")
 			} else {
@@ -200,8 +220,41 @@ func TestTornRecords(t *testing.T) {
 		for _, p := range []programs.Setup{correct, withEnv("UNSYNCED=1", "DSYNC=1")} {
 			r = run.on(t, p)
 			require.Nil(t, r.Failure)
-			require.Equal(t, 1, r.Program.WritesAcrossKills)
+			require.Equal(t, 1, r.Guarantees["unsynced-record"])
+			require.NotContains(t, r.Guarantees, "unsynced-rename")
 		}
+	})
+	for check, c := range map[string]struct {
+		seed uint64
+		env  []string
+		bug  string
+	}{
+		"interrupted-repair": {1, []string{"START_SYNCS=6"}, "REWRITE=1"},
+		"torn-batch":         {4, nil, "MIDDLE=1"},
+		"unsynced-record":    {2, nil, "UNSYNCED=1"},
+		"unsynced-rename":    {2, []string{"RENAME=1"}, "UNSYNCED=1"},
+	} {
+		t.Run("the result shows the check "+check, func(t *testing.T) {
+			run := storeRun{servers: 3, seed: c.seed, steps: probeTornWrites}
+			r := run.on(t, withEnv(append(c.env, c.bug)...))
+			requireFailure(t, r, rules.Linearizability, "^stale read")
+			require.Equal(t, check, r.Program.RecoveryFault)
+			require.Equal(t, !strings.HasPrefix(check, "unsynced"), strings.Contains(r.Failure.String(), "torn write"))
+
+			r = run.on(t, withEnv(c.env...))
+			require.Nil(t, r.Failure)
+			require.Equal(t, 1, r.Guarantees[check])
+			require.Empty(t, r.Program.RecoveryFault)
+		})
+	}
+	t.Run("the result shows a fault during recovery that has no effect", func(t *testing.T) {
+		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("START_SYNCS=20"))
+		require.Nil(t, r.Failure)
+		require.Equal(t, map[string]int{"torn-writes": 1, "interrupted-repair": 0}, r.Guarantees)
+
+		r = storeRun{servers: 2, seed: 2, steps: probeTornWrites}.on(t, correct)
+		require.Nil(t, r.Failure)
+		require.Subset(t, r.Guarantees, map[string]int{"unsynced-record": 0})
 	})
 	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("KEEP=1", "META=3"))

@@ -41,6 +41,8 @@ type Status struct {
 	// QuickExits counts the latest processes in a row that exited by themselves. A process that ran for longer than an
 	// election, or got SIGTERM, begins a new count.
 	QuickExits int
+	// HadUnsyncedRename means that the latest power loss could have undone a rename.
+	HadUnsyncedRename bool
 
 	StartedAt    time.Duration // the start of the latest process
 	LostPowerAt  time.Duration // the latest power loss, even if it destroyed nothing

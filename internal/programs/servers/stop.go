@@ -33,7 +33,8 @@ func (c *Cluster) endProcess(s *Server) {
 // losePower ends a process, and destroys some of the changes that it has not synced.
 func (c *Cluster) losePower(s *Server) {
 	tear := s.Status().tear
-	loss := Loss{At: c.sim.Now(), IsTorn: tear != disk.NoTear && tear != disk.LoseAllData}
+	loss := Loss{At: c.sim.Now(), IsTorn: tear.InterruptsWrite()}
+	hadUnsyncedRename := s.Machine.HasUnsyncedRename()
 	var lost []disk.Loss
 	if tear != disk.NoTear {
 		lost = s.Machine.TearWrites(tear)
@@ -54,6 +55,7 @@ func (c *Cluster) losePower(s *Server) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.LostPowerAt = loss.At
+	s.status.HadUnsyncedRename = hadUnsyncedRename
 	if len(lost) > 0 {
 		s.status.Losses = append(s.status.Losses, loss)
 	}

@@ -8,6 +8,7 @@
 //	availability.go  the probe: all servers recover, and any majority is available
 //	durability.go    an acknowledged write survives a kill of its majority
 //	tornwrites.go    recovery from a torn write keeps the earlier and later ones
+//	recovery.go      further faults during that recovery
 //	padding.go       fills a log up to a page boundary, where a write can be cut short
 //	copies.go        reads keys back, and compares the servers' local copies
 //	watches.go       watches deliver old and new writes

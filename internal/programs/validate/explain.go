@@ -173,7 +173,7 @@ func (v *Validator) describeLosses(r *rules.Result) []string {
 
 // describeTornWrites names the servers that had a torn write before a client missed a write.
 func (v *Validator) describeTornWrites(r *rules.Result) []string {
-	if !isHistoryFailure(r) || v.unsynced.explains(r) {
+	if !isHistoryFailure(r) || v.unsynced.explains(r) || v.recoveryFaultBefore(r) == unsyncedRename {
 		return nil
 	}
 

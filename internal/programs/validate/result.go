@@ -19,6 +19,7 @@ func (v *Validator) CompleteResult(r *rules.Result) {
 	r.Hints = slices.Concat(r.Hints, v.hints(r))
 	r.Rules.Unread = nil // The hints have described the undecoded messages.
 	r.Program = new(v.totalEvidence())
+	r.Program.RecoveryFault = string(v.recoveryFaultBefore(r))
 	v.checkPreconditions(r)
 	r.Files = v.files()
 	v.reclassifyResult(r)

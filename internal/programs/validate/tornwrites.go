@@ -10,10 +10,11 @@ import (
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// maxSyncs is how many fsyncs of a write or a start are interrupted in turn. It allows for a file of metadata, its
-// directory, the log, and an attempt that finds no further fsync.
+// maxSyncs is how many fsyncs of a write are interrupted in turn. It allows for a file of metadata, its directory, the
+// log, and an attempt that finds no further fsync.
 const maxSyncs = 4
 
 // A tear is a way to damage the last record of a log.
@@ -21,16 +22,16 @@ type tear struct {
 	shape    disk.Tear
 	inHeader bool // With [disk.TearLength], the file ends in the record's first bytes instead of in its value.
 
-	complication complication
+	recoveryFault sim.Guarantee
 }
 
 // tears has a prime length, so that the seeds combine each tear with each of up to four cluster sizes.
 var tears = []tear{
-	{shape: disk.TearLastSector, complication: interruptedRepair},
+	{shape: disk.TearLastSector, recoveryFault: interruptedRepair},
 	{shape: disk.TearLength},
-	{shape: disk.TearAllData, complication: unsyncedRecord},
+	{shape: disk.TearAllData, recoveryFault: unsyncedRecord},
 	{shape: disk.TearLength, inHeader: true},
-	{shape: disk.TearFirstSector, complication: tornBatch},
+	{shape: disk.TearFirstSector, recoveryFault: tornBatch},
 }
 
 // chooseTears returns the tears of a run. They depend only on the seed, so that no edit changes those of a replay.
@@ -49,11 +50,19 @@ type tornWriteCheck struct {
 	logSyncs []int
 	// syncsPerWrite is the highest fsync of a write in which a server has lost power.
 	syncsPerWrite int
+	// hasGuessedLog means that no fsync looked like that of the log, so logSyncs has them all.
+	hasGuessedLog bool
+	// renameSyncs are the fsyncs of a write at which a rename was not durable.
+	renameSyncs []int
+	// bytesPerWrite is the size of the change that stores a single medium value, or 0 if none has been torn yet.
+	bytesPerWrite int64
 	// needsAllPeers means that the readers have not answered on their own.
 	needsAllPeers bool
-	// isComplete means that every step so far has had its intended effect. Otherwise the check does not count.
+
+	// guarantee is what the current steps check: [scenario.TornWrites], and then each recovery fault.
+	guarantee sim.Guarantee
+	// isComplete means that each of those steps has had its intended effect. Otherwise the guarantee does not count.
 	isComplete bool
-	isCounted  bool // The check counts at most once.
 }
 
 // checkTornWrites checks [scenario.TornWrites].
@@ -65,12 +74,21 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	v.workload.PauseClients()
 	defer v.workload.ResumeClients()
 
-	c := &tornWriteCheck{Validator: v, client: client, quorums: v.chooseQuorums(), isComplete: true}
+	c := &tornWriteCheck{Validator: v, client: client, quorums: v.chooseQuorums()}
 	first, second := chooseTears(v.sim.Seed())
+	c.check(scenario.TornWrites, func() { c.tearRecords(first, second) })
+	c.checkRecoveryFault(first)
+	c.checkRecoveryFault(second)
+	v.awaitRecovery(client)
+}
+
+// tearRecords finds the fsyncs of the log, and runs a round without a recovery fault for each tear.
+func (c *tornWriteCheck) tearRecords(first, second tear) {
 	for _, server := range c.quorums.shared {
 		c.tearEachSync(server, first)
 	}
 	if len(c.logSyncs) == 0 { // The check no longer counts, but it can still find a bug.
+		c.hasGuessedLog = true
 		for i := range max(1, c.syncsPerWrite) {
 			c.logSyncs = append(c.logSyncs, i+1)
 		}
@@ -80,25 +98,30 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	c.tearLog(first)
 	c.tearLog(second)
 	if c.needsAllPeers { // A loss then only shows if no log is intact.
-		for _, server := range v.cluster.MemberIDs() {
+		for _, server := range c.cluster.MemberIDs() {
 			c.tearEachSync(server, first)
 		}
 	}
 	c.runPlainRound()
-	c.countIfComplete()
+}
 
-	c.runComplication(first)
-	c.runComplication(second)
-	v.awaitRecovery(client)
+// check runs steps, and counts the guarantee if they all have their intended effect.
+func (c *tornWriteCheck) check(guarantee sim.Guarantee, steps func()) {
+	c.sim.ExpectGuarantee(guarantee)
+	c.guarantee = guarantee
+	c.isComplete = true
+
+	steps()
+
+	c.countIfComplete()
 }
 
 // expect records whether a step has had its intended effect.
 func (c *tornWriteCheck) expect(hadEffect bool) { c.isComplete = c.isComplete && hadEffect }
 
 func (c *tornWriteCheck) countIfComplete() {
-	if c.isComplete && !c.isCounted {
-		c.isCounted = true
-		c.sim.CountGuarantee(scenario.TornWrites)
+	if c.isComplete {
+		c.sim.CountGuarantee(c.guarantee)
 	}
 }
 
@@ -118,6 +141,9 @@ func (c *tornWriteCheck) tearEachSync(server int, t tear) {
 			break
 		}
 		c.syncsPerWrite = max(c.syncsPerWrite, nth)
+		if c.cluster.Servers[server].Status().HadUnsyncedRename && !slices.Contains(c.renameSyncs, nth) {
+			c.renameSyncs = append(c.renameSyncs, nth)
+		}
 		if w.isTorn {
 			foundLog = true
 			c.logSyncs = append(c.logSyncs, nth)
@@ -135,18 +161,21 @@ func (c *tornWriteCheck) tearLog(t tear) {
 		if c.needsAllPeers {
 			return
 		}
-		w := c.runRound(nth, t, noComplication)
+		w := c.runRound(nth, t, noRecoveryFault)
 		if i > 0 && w.acknowledged { // The majority needed this server, so its log had an earlier fsync.
 			c.logSyncs = c.logSyncs[:i]
 			return
 		}
 		c.expect(w.isTorn)
+		if c.valueSize(t) == c.mediumValueSize() {
+			c.bytesPerWrite = w.tornBytes
+		}
 	}
 }
 
 // runRound has one majority acknowledge a write, tears the next write in its nth fsync, and reads both at the other
 // majority. It returns the zero value if it does not get as far as the second write.
-func (c *tornWriteCheck) runRound(nth int, t tear, with complication) tornWrite {
+func (c *tornWriteCheck) runRound(nth int, t tear, with sim.Guarantee) tornWrite {
 	writable, ok := c.startWriters(with)
 	if !ok {
 		return tornWrite{}
@@ -162,8 +191,12 @@ func (c *tornWriteCheck) runRound(nth int, t tear, with complication) tornWrite 
 	}
 	w := c.tearWrite(writable, c.quorums.shared, nth, t)
 	awaitBatch()
-	if with == interruptedRepair {
+	switch with {
+	case interruptedRepair:
+		c.expectFault(w.isTorn)
 		c.interruptRepairs()
+	case tornBatch:
+		c.expectFault(c.isBatch(w))
 	}
 
 	c.requireAtReaders(key)
@@ -177,7 +210,7 @@ func (c *tornWriteCheck) runRound(nth int, t tear, with complication) tornWrite 
 
 // runPlainRound is a round in which the writers are killed right after their acknowledgement, without a tear.
 func (c *tornWriteCheck) runPlainRound() {
-	writable, ok := c.startWriters(noComplication)
+	writable, ok := c.startWriters(noRecoveryFault)
 	c.expect(ok)
 	if !ok {
 		return
@@ -206,9 +239,9 @@ func (c *tornWriteCheck) requireAtReaders(key string) {
 type tornWrite struct {
 	key          string
 	acknowledged bool
-	crashed      bool // Every victim has reached its crash point.
-	isTorn       bool // Every victim has lost part of a change that was large enough to contain the value.
-	isBatch      bool // For some victim, that change was large enough to contain two values.
+	crashed      bool  // Every victim has reached its crash point.
+	isTorn       bool  // Every victim has lost part of a change that was large enough to contain the value.
+	tornBytes    int64 // the size of the largest such change
 }
 
 // tearWrite writes a fresh key. Each victim loses power in its nth fsync, if it gets that far.
@@ -229,14 +262,17 @@ func (c *tornWriteCheck) tearWrite(writable int, victims []int, nth int, t tear)
 
 	minBytes := int64(c.valueSize(t) / 2) // The program may compress the value.
 	hitsValue := func(l servers.Loss) bool { return l.At >= began && l.IsTorn && l.MaxUnsynced >= minBytes }
-	hitsBatch := func(l servers.Loss) bool { return hitsValue(l) && l.MaxUnsynced >= 2*int64(c.valueSize(t)) }
 	for _, server := range victims {
 		s := c.cluster.Servers[server]
 		c.sim.RemoveCrashPoint(server)
 		s.SetTear(disk.NoTear)
 		w.crashed = w.crashed && s.Status().LostPowerAt >= began
 		w.isTorn = w.isTorn && slices.ContainsFunc(s.Status().Losses, hitsValue)
-		w.isBatch = w.isBatch || slices.ContainsFunc(s.Status().Losses, hitsBatch)
+		for _, l := range s.Status().Losses {
+			if hitsValue(l) {
+				w.tornBytes = max(w.tornBytes, l.MaxUnsynced)
+			}
+		}
 	}
 	return w
 }

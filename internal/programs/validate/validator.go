@@ -29,7 +29,8 @@ type Validator struct {
 	evidence        rules.ProgramEvidence // the validator's own counts
 	notes           []string              // hints for the result
 	corruption      corruptionState
-	unsynced        *unsyncedWrite // set once a restarted follower has lost an acknowledged record
+	unsynced        *unsyncedWrite  // set once a restarted follower has lost an acknowledged record
+	recoveryFaults  []injectedFault // oldest first
 }
 
 // New returns a validator for the given parts of a run.
