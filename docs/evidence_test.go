@@ -81,6 +81,7 @@ var findings = map[string][]finding{
 		{words: "TestSoleVoterReadsEarly", isTest: true},
 		{words: "lost_rename.py", pattern: `\[30, 30, 1\]`},
 		{words: "etcd unsynced.json", property: "Linearizability", fact: raftiface.FactUnsyncedAfterRestart},
+		{words: "etcd unsynced.py", pattern: `the put is acknowledged: 0\n.*next put is acknowledged: [1-9]`},
 		{words: "etcd repeated", pattern: `got 2 puts`},
 		{words: "etcd serializable.json", property: "Linearizability", fact: raftiface.FactStaleReadInPartition},
 		{words: "etcd 14370.json", property: "Linearizability", pattern: `member/wal/\S+\.wal`},
@@ -114,7 +115,7 @@ var findings = map[string][]finding{
 	},
 	"ovsdb": {
 		{words: "failed_write.py", pattern: `advances commit index`},
-		{words: "unsynced.py", pattern: `uuid.*\nsyncs by the restarted follower: 0`},
+		{words: "ovsdb unsynced.py", pattern: `uuid.*\nsyncs by the restarted follower: 0`},
 		{words: "repeated.py", pattern: `rows: [2-9]`},
 		{words: "backlog.json", property: "Service Liveness", pattern: `(?s)raft-backlog-kB:\d{5}.*rejecting term`},
 	},
