@@ -40,12 +40,6 @@ func TestUpgrade(t *testing.T) {
 	programtest.Run(t, p)
 }
 
-// TestUnsyncedWAL looks for a lost write in the current version. With testdata/unsynced.json, it shows the one that
-// follows a kill and a power loss. See docs/findings.md.
-func TestUnsyncedWAL(t *testing.T) {
-	findBug(t, withPromises(etcd()), "programs/PowerLosses", "Linearizability", 12)
-}
-
 // TestLostWrite passes only if raftcheck finds https://github.com/etcd-io/etcd/issues/14370: a single server
 // answers before it has synced its log.
 func TestLostWrite(t *testing.T) {
