@@ -50,10 +50,10 @@ const syncMetadata = `
 	}
 `
 
-// syncBeforeRepair is C++ that makes as many fsyncs as the variable START_SYNCS says.
-const syncBeforeRepair = `
-	for (int i = 0; getenv("START_SYNCS") && i < atoi(getenv("START_SYNCS")); i++) check(fsync(fd) == 0, "fsync");
-`
+// repeatSync returns C++ that makes as many fsyncs as an environment variable says.
+func repeatSync(variable string) string {
+	return fmt.Sprintf(`for (int i = 0; getenv(%[1]q) && i < atoi(getenv(%[1]q)); i++) fsync(fd);`, variable)
+}
 
 // replaceLog is C++ that replaces the whole log with a renamed file if the variable RENAME is set.
 const replaceLog = `
@@ -123,11 +123,12 @@ func buildKVD(t *testing.T) (path string) {
 	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
 		"if (buffer.empty()) return;"+replaceLog+syncMetadata+writeHeader+`write_buffer(); if (!getenv("DSYNC"))`)
 	replaceInFile(t, wal, "int fd = -1;", "int fd = -1; std::string name;")
-	replaceInFile(t, wal, "ssize_t size =", "name = path;"+syncBeforeRepair+"ssize_t size =")
+	replaceInFile(t, wal, "ssize_t size =", "name = path;"+repeatSync("START_SYNCS")+"ssize_t size =")
 	replaceInFile(t, wal, "path, O_RDWR", `path, (getenv("DSYNC") ? O_DSYNC : 0) | O_RDWR`)
 	replaceInFile(t, wal, "check(pwrite(fd", `if (!getenv("UNSYNCED")) check(pwrite(fd`)
 	replaceInFile(t, wal, "check(ftruncate", mishandleTornRecord+"check(ftruncate")
 	replaceInFile(t, wal, syncAtStart, `if (!getenv("UNSYNCED") || valid < size) `+syncAtStart)
+	replaceInFile(t, wal, "return records;", repeatSync("LATE_SYNCS")+"return records;")
 	replaceInFile(t, filepath.Join(dir, "main.cc"), "std::replace(", skipLongValues+"std::replace(")
 
 	path = filepath.Join(dir, "kvd")
@@ -251,6 +252,10 @@ func TestTornRecords(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("START_SYNCS=20"))
 		require.Nil(t, r.Failure)
 		require.Equal(t, map[string]int{"torn-writes": 1, "interrupted-repair": 0}, r.Guarantees)
+
+		r = storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("LATE_SYNCS=20", "REWRITE=1"))
+		requireFailure(t, r, rules.Linearizability, "torn write")
+		require.Empty(t, r.Program.RecoveryFault, "the fixed server could not complete the check either")
 
 		r = storeRun{servers: 2, seed: 2, steps: probeTornWrites}.on(t, correct)
 		require.Nil(t, r.Failure)

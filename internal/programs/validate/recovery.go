@@ -75,6 +75,9 @@ func (c *tornWriteCheck) checkTear(nth int, t tear) (w tornWrite) {
 // isBatch reports whether a tear has hit a change that is clearly larger than that of a single write.
 func (c *tornWriteCheck) isBatch(w tornWrite) bool {
 	valueBytes := int64(c.mediumValueSize())
+	if valueBytes == 0 { // The test generates its own operations.
+		return c.bytesPerWrite > 0 && w.tornBytes > c.bytesPerWrite+c.bytesPerWrite/2
+	}
 	return w.tornBytes >= 2*valueBytes && w.tornBytes > c.bytesPerWrite+valueBytes/2
 }
 
@@ -90,6 +93,11 @@ func (c *tornWriteCheck) expectFault(tookEffect bool) {
 	if c.isComplete {
 		c.recoveryFaults = append(c.recoveryFaults, injectedFault{name: c.guarantee, at: c.sim.Now()})
 	}
+}
+
+// forgetFault drops the records of the current recovery fault, because a fixed server may never complete its check.
+func (c *tornWriteCheck) forgetFault() {
+	c.recoveryFaults = slices.DeleteFunc(c.recoveryFaults, func(f injectedFault) bool { return f.name == c.guarantee })
 }
 
 // recoveryFaultBefore returns the latest recovery fault before the failure of a run, if it has one. A bad recovery can
@@ -140,6 +148,9 @@ func (c *tornWriteCheck) interruptRepairs() {
 	for _, server := range c.quorums.shared {
 		coveredAll := c.interruptEachSync(server)
 		c.expect(coveredAll)
+		if !coveredAll {
+			c.forgetFault()
+		}
 	}
 }
 
@@ -214,6 +225,10 @@ func (c *tornWriteCheck) runUnsyncedRound(nth int, outcome disk.Tear) {
 	}
 	follower := c.quorums.shared[0]
 	writer := c.connectWriter(writable, max(workload.DefaultTimeout, c.cluster.RecoveryTime()))
+
+	if outcome == disk.LoseMetadata { // The check only counts for a rename that this write makes.
+		c.expect(!c.cluster.Servers[follower].Machine.HasUnsyncedRename())
+	}
 
 	var key string
 	var acknowledged bool

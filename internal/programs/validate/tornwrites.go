@@ -168,7 +168,7 @@ func (c *tornWriteCheck) tearLog(t tear) {
 		}
 		c.expect(w.isTorn)
 		if c.valueSize(t) == c.mediumValueSize() {
-			c.bytesPerWrite = w.tornBytes
+			c.bytesPerWrite = max(c.bytesPerWrite, w.tornBytes)
 		}
 	}
 }
