@@ -26,6 +26,9 @@ const (
 // maxStartSyncs is how many fsyncs of a start are interrupted in turn. Each one costs a restart.
 const maxStartSyncs = 16
 
+// lateRepair stands for the fsyncs of a start beyond maxStartSyncs. It is never counted, so the summary names the gap.
+const lateRepair sim.Guarantee = "late-repair"
+
 // deliveryTime is long enough for the messages of a write to arrive, and too short for an election.
 const deliveryTime = 30 * time.Millisecond
 
@@ -74,11 +77,14 @@ func (c *tornWriteCheck) checkTear(nth int, t tear) (w tornWrite) {
 
 // isBatch reports whether a tear has hit a change that is clearly larger than that of a single write.
 func (c *tornWriteCheck) isBatch(w tornWrite) bool {
-	valueBytes := int64(c.mediumValueSize())
+	return exceedsOneWrite(w.tornBytes, c.bytesPerWrite, int64(c.mediumValueSize()))
+}
+
+func exceedsOneWrite(tornBytes, bytesPerWrite, valueBytes int64) bool {
 	if valueBytes == 0 { // The test generates its own operations.
-		return c.bytesPerWrite > 0 && w.tornBytes > c.bytesPerWrite+c.bytesPerWrite/2
+		return bytesPerWrite > 0 && tornBytes > bytesPerWrite+bytesPerWrite/2
 	}
-	return w.tornBytes >= 2*valueBytes && w.tornBytes > c.bytesPerWrite+valueBytes/2
+	return tornBytes >= 2*valueBytes && tornBytes > bytesPerWrite+valueBytes/2
 }
 
 // An injectedFault is a recovery fault that has taken effect.
@@ -93,11 +99,6 @@ func (c *tornWriteCheck) expectFault(tookEffect bool) {
 	if c.isComplete {
 		c.recoveryFaults = append(c.recoveryFaults, injectedFault{name: c.guarantee, at: c.sim.Now()})
 	}
-}
-
-// forgetFault drops the records of the current recovery fault, because a fixed server may never complete its check.
-func (c *tornWriteCheck) forgetFault() {
-	c.recoveryFaults = slices.DeleteFunc(c.recoveryFaults, func(f injectedFault) bool { return f.name == c.guarantee })
 }
 
 // recoveryFaultBefore returns the latest recovery fault before the failure of a run, if it has one. A bad recovery can
@@ -147,9 +148,8 @@ func (c *tornWriteCheck) interruptRepairs() {
 	}
 	for _, server := range c.quorums.shared {
 		coveredAll := c.interruptEachSync(server)
-		c.expect(coveredAll)
 		if !coveredAll {
-			c.forgetFault()
+			c.sim.ExpectGuarantee(lateRepair)
 		}
 	}
 }

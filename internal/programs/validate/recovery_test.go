@@ -1,0 +1,23 @@
+package validate
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestIsBatch(t *testing.T) {
+	for name, c := range map[string]struct {
+		tornBytes, bytesPerWrite, valueBytes int64
+		want                                 bool
+	}{
+		"two records":                      {2100, 1050, 1000, true},
+		"one record":                       {1051, 1050, 1000, false},
+		"one record that fills a page":     {4096, 4096, 1000, false},
+		"two generated operations":         {80, 40, 0, true},
+		"a slightly longer operation":      {41, 40, 0, false},
+		"operations whose size is unknown": {80, 0, 0, false},
+	} {
+		require.Equal(t, c.want, exceedsOneWrite(c.tornBytes, c.bytesPerWrite, c.valueBytes), name)
+	}
+}
