@@ -14,9 +14,13 @@ with_ra() {
 		Me = {counter, node()},'"$1"
 }
 
+# The table of names saves itself on a timer of 500 ms. Suspending its process lets the kill come first, even if the
+# election and the write are slow. Neither of them waits for that table.
 killed=137
 with_ra '
 	ok = ra:start_server(default, counter, Me, {simple, fun erlang:max/2, 0}, [Me]),
+	{ok, Names} = ra_system:lookup_name(default, directory_rev),
+	erlang:suspend_process(dets:info(Names, pid)),
 	ra:trigger_election(Me),
 	{ok, 1, _} = ra:process_command(Me, 1),
 	os:cmd("kill -9 " ++ os:getpid()).' || [ $? = $killed ]
