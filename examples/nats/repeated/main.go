@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -60,22 +61,55 @@ func main() {
 			b.Request("$JS.API.STREAM.LEADER.STEPDOWN.log", []byte(request), time.Second)
 			return servers[name].JetStreamIsStreamLeader("$G", "log")
 		})
-		time.Sleep(500 * time.Millisecond) // The new leader subscribes to the subject.
+	}
+	awaitSubscribers := func(at string, want ...string) {
+		await(fmt.Sprint("the subscribers ", want, " at ", at), func() bool {
+			return slices.Equal(subscribers(servers[at]), want)
+		})
 	}
 
 	lead("a")
+	awaitSubscribers("c", "a")
 	link.Lock()
 	lead("b")
+	awaitSubscribers("c", "a", "b")
+	awaitSubscribers("b") // Any later subscription of a belongs to its next term.
 	must(js.Publish(ctx, "log", []byte("without an ID"), jetstream.WithRetryAttempts(0)))
 	must(js.Publish(ctx, "log", []byte("with an ID"), jetstream.WithRetryAttempts(0), jetstream.WithMsgID("1")))
 	lead("a")
-	link.Unlock()
+	awaitSubscribers("b", "a")
+	awaitSubscribers("c", "a")
 
-	time.Sleep(time.Second)
+	// The marker follows the delayed copies on their route, so its acknowledgement shows that a has handled both.
+	marker := must(js.PublishAsync("log", []byte("marker")))
+	must(c.RTT()) // Server c has now forwarded the marker.
+	link.Unlock()
+	await("the marker", func() bool { return len(marker.Ok()) > 0 })
+	ack := <-marker.Ok()
+	// A server that knows no leader would answer the reads with an error.
+	await("c to learn the leader", func() bool { return streamLeader(servers["c"]) == "a" })
+
 	fmt.Println("the client has published two messages, and the stream has:")
-	for i := range must(stream.Info(ctx)).State.LastSeq {
+	for i := range ack.Sequence - 1 {
 		fmt.Printf("%d: %s\n", i+1, must(stream.GetMsg(ctx, i+1)).Data)
 	}
+}
+
+// subscribers returns the sorted names of the peers to which a server forwards the stream's messages.
+func subscribers(s *server.Server) (names []string) {
+	for _, route := range must(s.Routez(&server.RoutezOptions{Subscriptions: true})).Routes {
+		if slices.Contains(route.Subs, "log") {
+			names = append(names, route.RemoteName)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// streamLeader returns the leader of the only stream, as far as a server knows.
+func streamLeader(s *server.Server) string {
+	account := must(s.JszAccount(&server.JSzOptions{Account: "$G", Streams: true}))
+	return account.Streams[0].Cluster.Leader
 }
 
 // forward passes the routes that arrive at a proxy to its server. The routes of b do not use the link.
