@@ -7,6 +7,7 @@ import json, os, re, resource, signal, subprocess, sys, tempfile
 
 SCHEMA = {"name": "KV", "tables": {"T": {"isRoot": True, "columns": {"k": {"type": "string"}}}}}
 FOLLOWER = 2
+ELECTION_TIMER = "--election-timer=20000"  # A slow machine must not cause an election, which the follower could win.
 SPACE_LEFT = 1000  # This is enough for a commit index, but not for the large entry.
 
 
@@ -20,7 +21,7 @@ def server_command(number):
 
 def start(number):
     if number == 0:
-        subprocess.run(["ovsdb-tool", "create-cluster", "0.db", "schema", address(0)], check=True)
+        subprocess.run(["ovsdb-tool", ELECTION_TIMER, "create-cluster", "0.db", "schema", address(0)], check=True)
     else:
         subprocess.run(["ovsdb-tool", "join-cluster", f"{number}.db", "KV", address(number), address(0)], check=True)
     return subprocess.Popen(server_command(number), restore_signals=False)
