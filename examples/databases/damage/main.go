@@ -51,7 +51,8 @@ func onExt4(dir string, before, after func(dir string)) {
 	must(os.Mkdir(mount, 0o700))
 	run("truncate", "-s", "400M", image)
 	run("mkfs.ext4", "-q", image)
-	run("mount", "-o", "loop", image, mount)
+	// By default, ext4 commits its journal every 5 s, which could save what the store has not synced.
+	run("mount", "-o", "loop,commit=600", image, mount)
 	defer run("umount", "--lazy", mount)
 	before(mount)
 
