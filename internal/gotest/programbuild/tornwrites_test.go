@@ -251,7 +251,7 @@ func TestTornRecords(t *testing.T) {
 	t.Run("the result shows a fault during recovery that has no effect", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("START_SYNCS=20"))
 		require.Nil(t, r.Failure)
-		require.Equal(t, map[string]int{"torn-writes": 1, "interrupted-repair": 1, "late-repair": 0}, r.Guarantees)
+		require.Equal(t, map[string]int{"torn-writes": 1, "interrupted-repair": 0}, r.Guarantees)
 
 		r = storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("LATE_SYNCS=20", "REWRITE=1"))
 		requireFailure(t, r, rules.Linearizability, "torn write")

@@ -26,9 +26,6 @@ const (
 // maxStartSyncs is how many fsyncs of a start are interrupted in turn. Each one costs a restart.
 const maxStartSyncs = 16
 
-// lateRepair stands for the fsyncs of a start beyond maxStartSyncs. It is never counted, so the summary names the gap.
-const lateRepair sim.Guarantee = "late-repair"
-
 // deliveryTime is long enough for the messages of a write to arrive, and too short for an election.
 const deliveryTime = 30 * time.Millisecond
 
@@ -148,9 +145,7 @@ func (c *tornWriteCheck) interruptRepairs() {
 	}
 	for _, server := range c.quorums.shared {
 		coveredAll := c.interruptEachSync(server)
-		if !coveredAll {
-			c.sim.ExpectGuarantee(lateRepair)
-		}
+		c.expect(coveredAll)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestIsBatch(t *testing.T) {
+func TestExceedsOneWrite(t *testing.T) {
 	for name, c := range map[string]struct {
 		tornBytes, bytesPerWrite, valueBytes int64
 		want                                 bool
