@@ -260,6 +260,15 @@ func (d *Disk) HasUnsyncedRename() bool {
 	return slices.ContainsFunc(d.journal, func(c change) bool { return c.Kind == Rename || c.Kind == Link })
 }
 
+// MaxUnsyncedUpdate returns the most unsynced bytes by which a file differs from its durable content, counting whole
+// writes. It ignores files without durable content, such as a temporary file that is to replace another one.
+func (d *Disk) MaxUnsyncedUpdate() (maxBytes int64) {
+	for _, f := range d.All() {
+		maxBytes = max(maxBytes, f.unsyncedUpdate())
+	}
+	return maxBytes
+}
+
 // SyncAll records a sync of the whole file system, as by syncfs.
 func (d *Disk) SyncAll() {
 	d.commitJournal(d.position())

@@ -167,7 +167,7 @@ func TestTearWritesIsAnOutcomeOfAPowerLoss(t *testing.T) {
 		}
 		d := New()
 		change(d)
-		require.Len(t, d.TearWrites(TearLastSector), min(1, len(unsynced)))
+		require.Len(t, d.TearWrites(TearLastSector, nil), min(1, len(unsynced)))
 		require.Equal(t, want, describe(d))
 
 		possible, _ := outcomes(change)
@@ -186,6 +186,20 @@ func createLog(t *testing.T, d *Disk, unsynced []string) *File {
 	return f
 }
 
+func TestMaxUnsyncedUpdate(t *testing.T) {
+	d := New()
+	log := createLog(t, d, nil)
+	create(t, d, "temporary").Write(0, []byte("old and new"), nil)
+	log.Write(0, []byte("old"), nil)
+	require.Zero(t, d.MaxUnsyncedUpdate())
+
+	log.Write(log.Size(), []byte("record"), nil)
+	require.EqualValues(t, len("record"), d.MaxUnsyncedUpdate())
+
+	log.Sync()
+	require.Zero(t, d.MaxUnsyncedUpdate())
+}
+
 func TestTearWritesSkipsPadding(t *testing.T) {
 	zeros := strings.Repeat("\x00", sectorSize)
 	for name, c := range map[string]struct {
@@ -200,7 +214,7 @@ func TestTearWritesSkipsPadding(t *testing.T) {
 			change := func(d *Disk) { createLog(t, d, c.unsynced) }
 			d := New()
 			change(d)
-			losses := d.TearWrites(TearLastSector)
+			losses := d.TearWrites(TearLastSector, nil)
 			require.Equal(t, c.isTorn, len(losses) > 0)
 			require.Equal(t, "a=old", strings.TrimRight(describe(d), "."))
 
@@ -222,7 +236,7 @@ func TestTearWritesLosesRewrittenData(t *testing.T) {
 	for _, shape := range []Tear{TearFirstSector, TearLastSector, TearAllData} {
 		d := New()
 		change(d)
-		d.TearWrites(shape)
+		d.TearWrites(shape, nil)
 		require.Equal(t, "a=...", describe(d), "shape %d", shape)
 	}
 }
@@ -231,7 +245,7 @@ func TestLoseAllDataBeforeATruncation(t *testing.T) {
 	change := func(d *Disk) { createLog(t, d, []string{"new", "spare"}).Resize(int64(len("oldnew")), nil) }
 	d := New()
 	change(d)
-	d.TearWrites(LoseAllData)
+	d.TearWrites(LoseAllData, nil)
 	require.Equal(t, "a=old...", describe(d))
 
 	possible, _ := outcomes(change)
@@ -247,11 +261,31 @@ func TestLoseMetadata(t *testing.T) {
 	}
 	d := New()
 	change(d)
-	d.TearWrites(LoseMetadata)
+	d.TearWrites(LoseMetadata, nil)
 	require.Equal(t, "a=oldnew", describe(d))
 
 	possible, _ := outcomes(change)
 	require.Contains(t, possible, describe(d))
+}
+
+func TestTearJournal(t *testing.T) {
+	change := func(d *Disk) {
+		createLog(t, d, nil)
+		require.NoError(t, d.Rename("a", "b", nil))
+		require.NoError(t, d.Rename("b", "c", nil))
+		require.NoError(t, d.Rename("c", "d", nil))
+	}
+	possible, _ := outcomes(change)
+
+	seen := map[string]bool{}
+	for seed := range uint64(20) {
+		d := New()
+		change(d)
+		d.TearWrites(TearJournal, rand.New(rand.NewPCG(seed, 0)))
+		require.Contains(t, possible, describe(d))
+		seen[describe(d)] = true
+	}
+	require.Equal(t, map[string]bool{"b=old": true, "c=old": true}, seen)
 }
 
 func TestShapesOfTears(t *testing.T) {
@@ -280,7 +314,7 @@ func TestShapesOfTears(t *testing.T) {
 			}
 			d := New()
 			change(d)
-			require.Len(t, d.TearWrites(c.shape), 1)
+			require.Len(t, d.TearWrites(c.shape, nil), 1)
 			require.Equal(t, "a=old"+c.want, describe(d))
 
 			possible, _ := outcomes(change)

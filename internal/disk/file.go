@@ -125,6 +125,19 @@ func (f *File) Unsynced() (bytes int64) {
 	return bytes
 }
 
+// unsyncedUpdate returns [Disk.MaxUnsyncedUpdate] for this file.
+func (f *File) unsyncedUpdate() (bytes int64) {
+	if f.durableLength == 0 {
+		return 0
+	}
+	for _, w := range f.writes {
+		if !w.tail && !f.durable.has(w.at, w.data) {
+			bytes += int64(len(w.data))
+		}
+	}
+	return bytes
+}
+
 // These arguments of touch say which syncs of a file make a change durable.
 const (
 	anySync   = true
@@ -276,6 +289,7 @@ func (f *File) apply(w write) {
 // Each sector keeps a prefix of its writes. All sectors share one cutoff, unless the loss is torn: then each has its
 // own, as if the disk had reordered the writes.
 func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
+	loss.Update = f.unsyncedUpdate()
 	cutoff := randomCutoff(r, len(f.writes))
 	torn := r != nil && r.IntN(2) == 0
 	kept := map[int64]int{} // the number of writes that have reached a sector

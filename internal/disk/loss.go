@@ -74,6 +74,7 @@ type Loss struct {
 	Killed bool   // A process made the change before a [Disk.Kill], and no later process has synced it.
 
 	Lost, Unsynced int64  // numbers of bytes, for the kind Write
+	Update         int64  // the part of Unsynced that [Disk.MaxUnsyncedUpdate] counts
 	Offset         int64  // of the first lost write
 	KillsSince     int    // the calls of [Disk.Kill] since that write
 	Length         int64  // of the file after the power loss

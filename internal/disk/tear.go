@@ -2,6 +2,7 @@ package disk
 
 import (
 	"math"
+	"math/rand/v2"
 	"slices"
 )
 
@@ -25,17 +26,28 @@ const (
 	LoseAllData
 	// LoseMetadata keeps the data, but undoes every unsynced change in the journal, such as a rename.
 	LoseMetadata
+	// TearJournal keeps the data, and undoes the later unsynced changes in the journal. If there are several, it keeps
+	// at least the first, such as one of two renames.
+	TearJournal
 )
 
 // InterruptsWrite reports whether the shape is that of a power loss in the middle of a write.
-func (t Tear) InterruptsWrite() bool { return t != NoTear && t != LoseAllData && t != LoseMetadata }
+func (t Tear) InterruptsWrite() bool {
+	return t == TearLastSector || t == TearFirstSector || t == TearAllData || t == TearLength
+}
 
 // TearWrites is the outcome of [Disk.PowerLoss] in which everything survives, except for what the tear takes from each
-// file. A log then ends with an incomplete record, which a random power loss rarely achieves.
-func (d *Disk) TearWrites(shape Tear) (losses []Loss) {
-	if shape == LoseMetadata {
-		return d.losePower(0, nil, nil)
+// file. A log then ends with an incomplete record, which a random power loss rarely achieves. Only [TearJournal]
+// uses r.
+func (d *Disk) TearWrites(shape Tear, r *rand.Rand) (losses []Loss) {
+	if shape == LoseMetadata || shape == TearJournal {
+		kept := 0
+		if shape == TearJournal && len(d.journal) > 1 {
+			kept = 1 + r.IntN(len(d.journal)-1)
+		}
+		return d.losePower(kept, nil, nil)
 	}
+
 	for _, f := range d.All() {
 		f.tear(shape)
 	}

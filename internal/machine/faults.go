@@ -28,7 +28,7 @@ func (m *Machine) LosePower() []disk.Loss {
 
 // TearWrites is like [Machine.LosePower], with the outcome of [disk.Disk.TearWrites].
 func (m *Machine) TearWrites(shape disk.Tear) []disk.Loss {
-	return m.losePower(func(d *disk.Disk) []disk.Loss { return d.TearWrites(shape) })
+	return m.losePower(func(d *disk.Disk) []disk.Loss { return d.TearWrites(shape, m.rand) })
 }
 
 func (m *Machine) losePower(damage func(*disk.Disk) []disk.Loss) []disk.Loss {
@@ -49,6 +49,13 @@ func (m *Machine) losePower(damage func(*disk.Disk) []disk.Loss) []disk.Loss {
 func (m *Machine) HasUnsyncedRename() bool {
 	defer m.lock()()
 	return m.files.disk.HasUnsyncedRename()
+}
+
+// MaxUnsyncedUpdate returns [disk.Disk.MaxUnsyncedUpdate] for the machine's disk. The machine must not have a running
+// process, whose latest writes may not have reached the disk yet.
+func (m *Machine) MaxUnsyncedUpdate() int64 {
+	defer m.lock()()
+	return m.files.disk.MaxUnsyncedUpdate()
 }
 
 // DurableSizes returns the [disk.File.DurableSize] of each file, by path.

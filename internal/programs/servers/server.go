@@ -71,6 +71,7 @@ type Loss struct {
 	IsTorn       bool  // see [Server.SetTear]
 	MaxUnsynced  int64 // the most unsynced bytes that any of the damaged files had
 	MaxInherited int64 // the same among the files whose first lost write came from the previous process
+	MaxUpdate    int64 // the largest [disk.Loss.Update]
 	machine.Losses
 }
 
