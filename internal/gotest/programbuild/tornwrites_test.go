@@ -99,6 +99,21 @@ const mishandleTornRecord = `
 	if (getenv("SHORT_HEADER") && !hasZeros && line.size() < 4) break;
 	if (getenv("MIDDLE") && valid + line.size() + 1 < data.size()) break;
 	if (getenv("REWRITE")) check(ftruncate(fd, 0) == 0 && pwrite(fd, data.data(), valid, 0) == valid, "rewrite");
+	if (getenv("MARKER") && open("repairing", O_CREAT | O_EXCL, 0644) >= 0) {
+		fsync(fd);
+		if (getenv("REWRITE_ONCE")) check(ftruncate(fd, 0) == 0 && pwrite(fd, data.data(), valid, 0) == valid, "once");
+	}
+	if (getenv("COPY")) {
+		int copy = open("copy", O_RDWR | O_CREAT | O_TRUNC, 0644);
+		check(write(copy, data.data(), valid) == valid && fsync(copy) == 0, "copy");
+		if (getenv("MOVE_ASIDE")) rename(path, "damaged");
+		check(rename("copy", path) == 0 && fsync(copy) == 0, "replace");
+		fd = copy;
+	}
+	if (getenv("GAP") && valid + line.size() + 1 < data.size()) {
+		valid += line.size() + 1;
+		continue;
+	}
 	if (getenv("EXIT")) errx(1, "torn record");
 	if (getenv("WIPE")) {
 		valid = 0;
@@ -114,6 +129,30 @@ const mishandleTornRecord = `
 	}
 `
 
+// adoptCopy is C++ that takes a leftover copy of the log for complete if it has any data and TRUST_COPY is set.
+const adoptCopy = `
+	char firstByte = 0;
+	if (getenv("TRUST_COPY") && pread(open("copy", O_RDONLY), &firstByte, 1, 0) == 1 && firstByte) rename("copy", path);
+`
+
+// commitLength and readLength are C++ that keeps the valid length of the log in a second file if LENGTH is set.
+const (
+	commitLength = `
+		if (getenv("LENGTH")) {
+			ssize_t length = lseek(fd, 0, SEEK_CUR);
+			check(pwrite(length_fd, &length, sizeof length, 0) > 0 && fsync(length_fd) == 0, "length");
+		}
+	`
+	readLength = `
+		if (getenv("LENGTH")) {
+			length_fd = open("length", O_RDWR | O_CREAT, 0644);
+			ssize_t length = 0;
+			check(pread(length_fd, &length, sizeof length, 0) >= 0 && ftruncate(fd, length) == 0, "length");
+			if (!getenv("UNSYNCED_LENGTH")) fsync(length_fd);
+		}
+	`
+)
+
 // buildKVD compiles the tutorial's server without its deliberate bug, and with the snippets above.
 func buildKVD(t *testing.T) (path string) {
 	const syncAtStart = "check(fsync(fd) == 0, \"fsync\");\n        return records;"
@@ -122,13 +161,17 @@ func buildKVD(t *testing.T) (path string) {
 	wal := filepath.Join(dir, "wal.h")
 	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
 		"if (buffer.empty()) return;"+replaceLog+syncMetadata+writeHeader+`write_buffer(); if (!getenv("DSYNC"))`)
-	replaceInFile(t, wal, "int fd = -1;", "int fd = -1; std::string name;")
-	replaceInFile(t, wal, "ssize_t size =", "name = path;"+repeatSync("START_SYNCS")+"ssize_t size =")
+	replaceInFile(t, wal, "\n    }\n\nprivate:", commitLength+"}\nprivate:")
+	replaceInFile(t, wal, "int fd = -1;", "int fd = -1, length_fd = -1; std::string name;")
+	replaceInFile(t, wal, "fd = open(path,", adoptCopy+"fd = open(path,")
+	replaceInFile(t, wal, "ssize_t size =", "name = path;"+repeatSync("START_SYNCS")+readLength+"ssize_t size =")
 	replaceInFile(t, wal, "path, O_RDWR", `path, (getenv("DSYNC") ? O_DSYNC : 0) | O_RDWR`)
 	replaceInFile(t, wal, "check(pwrite(fd", `if (!getenv("UNSYNCED")) check(pwrite(fd`)
 	replaceInFile(t, wal, "check(ftruncate", mishandleTornRecord+"check(ftruncate")
 	replaceInFile(t, wal, syncAtStart, `if (!getenv("UNSYNCED") || valid < size) `+syncAtStart)
-	replaceInFile(t, wal, "return records;", repeatSync("LATE_SYNCS")+"return records;")
+	replaceInFile(t, wal, "return records;", repeatSync("LATE_SYNCS")+`unlink("repairing"); return records;`)
+	replaceInFile(t, filepath.Join(dir, "raft.h"), "in >> log[index];",
+		`in >> log[index]; for (int i = index - 1; i > 0 && !log[i].term; i--) log[i] = {log[index].term, "NOOP"};`)
 	replaceInFile(t, filepath.Join(dir, "main.cc"), "std::replace(", skipLongValues+"std::replace(")
 
 	path = filepath.Join(dir, "kvd")
@@ -225,17 +268,23 @@ func TestTornRecords(t *testing.T) {
 			require.NotContains(t, r.Guarantees, "unsynced-rename")
 		}
 	})
-	for check, c := range map[string]struct {
-		seed uint64
-		env  []string
-		bug  string
+	for _, c := range []struct {
+		check string
+		seed  uint64
+		env   []string
+		bug   string
 	}{
-		"interrupted-repair": {1, []string{"START_SYNCS=6"}, "REWRITE=1"},
-		"torn-batch":         {4, nil, "MIDDLE=1"},
-		"unsynced-record":    {2, nil, "UNSYNCED=1"},
-		"unsynced-rename":    {2, []string{"RENAME=1"}, "UNSYNCED=1"},
+		{"interrupted-repair", 1, []string{"START_SYNCS=6"}, "REWRITE=1"},
+		{"interrupted-repair", 5, []string{"COPY=1"}, "TRUST_COPY=1"},
+		{"interrupted-repair", 6, []string{"COPY=1"}, "MOVE_ASIDE=1"},
+		{"torn-batch", 4, nil, "MIDDLE=1"},
+		{"torn-batch", 4, nil, "GAP=1"},
+		{"unsynced-record", 2, nil, "UNSYNCED=1"},
+		{"unsynced-record", 2, []string{"LENGTH=1"}, "UNSYNCED_LENGTH=1"},
+		{"unsynced-rename", 2, []string{"RENAME=1"}, "UNSYNCED=1"},
 	} {
-		t.Run("the result shows the check "+check, func(t *testing.T) {
+		check := c.check
+		t.Run("the result shows that "+check+" has found "+c.bug, func(t *testing.T) {
 			run := storeRun{servers: 3, seed: c.seed, steps: probeTornWrites}
 			r := run.on(t, withEnv(append(c.env, c.bug)...))
 			requireFailure(t, r, rules.Linearizability, "^stale read")
@@ -252,14 +301,26 @@ func TestTornRecords(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("START_SYNCS=20"))
 		require.Nil(t, r.Failure)
 		require.Equal(t, map[string]int{"torn-writes": 1, "interrupted-repair": 0}, r.Guarantees)
+		require.Contains(t, r.Hints, "interrupted-repair only covered the first 16 fsyncs after a server's start")
 
 		r = storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("LATE_SYNCS=20", "REWRITE=1"))
 		requireFailure(t, r, rules.Linearizability, "torn write")
 		require.Equal(t, "interrupted-repair", r.Program.RecoveryFault)
 
+		// Both logs must be torn, but this leader loses power before it sends the record to its follower.
 		r = storeRun{servers: 2, seed: 2, steps: probeTornWrites}.on(t, correct)
 		require.Nil(t, r.Failure)
-		require.Subset(t, r.Guarantees, map[string]int{"unsynced-record": 0})
+		require.Equal(t, map[string]int{"torn-writes": 0, "unsynced-record": 0}, r.Guarantees)
+	})
+	t.Run("a fault that only hits a temporary file does not count", func(t *testing.T) {
+		for seed, want := range map[uint64]map[string]int{
+			2: {"torn-writes": 1, "unsynced-record": 0, "unsynced-rename": 1},
+			4: {"torn-writes": 1, "torn-batch": 0},
+		} {
+			r := storeRun{servers: 3, seed: seed, steps: probeTornWrites}.on(t, withEnv("RENAME=1"))
+			require.Nil(t, r.Failure)
+			require.Equal(t, want, r.Guarantees)
+		}
 	})
 	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("KEEP=1", "META=3"))
@@ -283,6 +344,7 @@ func TestTornRecords(t *testing.T) {
 		"the server discards one record too many": {3, 1000, []string{"META=1", "LARGE=1"}, "DROP=1"},
 		"the server accepts the damaged record":   {5, 1000, nil, "ACCEPT=1"},
 		"the server rewrites its log in place":    {1, 1000, nil, "REWRITE=1"},
+		"only the first attempt rewrites the log": {1, 1000, []string{"MARKER=1"}, "REWRITE_ONCE=1"},
 		"intact records follow the damaged one":   {4, 1000, nil, "MIDDLE=1"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,7 @@
 //	durability.go    an acknowledged write survives a kill of its majority
 //	tornwrites.go    recovery from a torn write keeps the earlier and later ones
 //	recovery.go      further faults during that recovery
+//	unsynced.go      a restarted follower syncs the record that it finds before it acknowledges it
 //	padding.go       fills a log up to a page boundary, where a write can be cut short
 //	copies.go        reads keys back, and compares the servers' local copies
 //	watches.go       watches deliver old and new writes

@@ -159,7 +159,10 @@ func (v *Validator) describeLosses(r *rules.Result) []string {
 		if len(losses) == 0 {
 			continue
 		}
-		for _, loss := range lossesToQuote(losses, property, within.from) {
+		if v.recoveryFaultBefore(r) != interruptedRepair || within.from == 0 { // Any step of a repair can lose a write.
+			losses = lossesToQuote(losses, property, within.from)
+		}
+		for _, loss := range losses {
 			text := describeLoss(v.cluster.Servers[i], loss, within)
 			if loss.HasWrite {
 				lostContents = append(lostContents, text)
@@ -187,9 +190,16 @@ func (v *Validator) describeTornWrites(r *rules.Result) []string {
 	if torn == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("power losses had left a torn write on servers %v. "+
-		"Recovery must keep all records before an incomplete one, and remove that one so that it hides no later "+
-		"records", torn)}
+
+	advice := "Recovery must keep all records before an incomplete one, and remove that one so that it hides no " +
+		"later records"
+	switch v.recoveryFaultBefore(r) {
+	case interruptedRepair:
+		advice += ". The power also failed while a server restarted, so check that its repair is atomic"
+	case tornBatch:
+		advice += ". Intact records may follow the damaged one, and must not be kept without it"
+	}
+	return []string{fmt.Sprintf("power losses had left a torn write on servers %v. %s", torn, advice)}
 }
 
 // lossesToQuote chooses among the power losses of a server between a time and a failure. A server that does not start

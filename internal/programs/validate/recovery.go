@@ -1,12 +1,11 @@
 package validate
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/disk"
-	"github.com/raftcheck/raftcheck/internal/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
@@ -23,8 +22,12 @@ const (
 	unsyncedRename    sim.Guarantee = "unsynced-rename"    // Likewise, if it stores records by renaming a file.
 )
 
-// maxStartSyncs is how many fsyncs of a start are interrupted in turn. Each one costs a restart.
+// maxStartSyncs is how many fsyncs of a start are interrupted in turn. Each one costs a round.
 const maxStartSyncs = 16
+
+// repairTears are the outcomes of a power loss during a repair. The seed chooses one, and the default seeds that
+// interrupt repairs (1, 5 and 6) cover them all.
+var repairTears = []disk.Tear{disk.TearJournal, disk.TearAllData, disk.TearLastSector}
 
 // deliveryTime is long enough for the messages of a write to arrive, and too short for an election.
 const deliveryTime = 30 * time.Millisecond
@@ -35,6 +38,9 @@ func (c *tornWriteCheck) checkRecoveryFault(t tear) {
 		return
 	}
 	c.sim.ExpectGuarantee(t.recoveryFault)
+	if t.recoveryFault == unsyncedRecord && len(c.renameSyncs) > 0 {
+		c.sim.ExpectGuarantee(unsyncedRename)
+	}
 	if c.needsAllPeers {
 		return
 	}
@@ -42,34 +48,69 @@ func (c *tornWriteCheck) checkRecoveryFault(t tear) {
 	logSync := slices.Max(c.logSyncs)
 	switch t.recoveryFault {
 	case interruptedRepair:
-		c.checkTear(logSync, t)
+		c.check(interruptedRepair, func() {
+			coveredAll := c.interruptEachSync(logSync, t)
+			c.expect(coveredAll)
+			c.runPlainRound()
+		})
 	case tornBatch:
-		w := c.checkTear(logSync, t)
+		w := c.checkBatch(logSync, t)
 		// Group commit often stores the first write alone, and the others together.
-		if w.isTorn && !c.isBatch(w) {
+		if w.isTorn && w.tornBytes > 0 && !c.isBatch(w) {
 			secondLogSync := 2 * logSync // Any fsyncs after that of the log wait for the commit.
-			c.checkTear(secondLogSync, t)
+			c.checkBatch(secondLogSync, t)
 		}
 	case unsyncedRecord:
-		c.check(unsyncedRecord, func() {
-			c.expect(!c.hasGuessedLog)
-			c.runUnsyncedRound(logSync, disk.LoseAllData)
-		})
+		c.check(unsyncedRecord, c.killInEachSync)
 		for _, nth := range c.renameSyncs {
 			c.check(unsyncedRename, func() { c.runUnsyncedRound(nth, disk.LoseMetadata) })
 		}
 	}
 }
 
-// checkTear tears a write in its nth fsync, with the recovery fault of the tear. A plain round follows at once, because
-// a leader would restore what the server loses at any other restart.
-func (c *tornWriteCheck) checkTear(nth int, t tear) (w tornWrite) {
-	c.check(t.recoveryFault, func() {
-		w = c.runRound(nth, t, t.recoveryFault)
+// checkBatch tears several writes in their nth fsync. A plain round follows at once, because a leader would restore
+// what the server loses at any other restart.
+func (c *tornWriteCheck) checkBatch(nth int, t tear) (w tornWrite) {
+	c.check(tornBatch, func() {
+		w = c.runRound(nth, t, tornBatch)
 		c.expect(w.isTorn)
 		c.runPlainRound()
+		if c.isBatch(w) && !c.needsAllPeers {
+			c.runRejoinRound(nth, t)
+		}
 	})
 	return w
+}
+
+// runRejoinRound tears a batch, and restarts the shared servers while the other writers still have it. They then
+// acknowledge the batch, which shows a recovery that keeps the later records but not the damaged one.
+func (c *tornWriteCheck) runRejoinRound(nth int, t tear) {
+	w, ok := c.beginRound(nth, t, tornBatch)
+	c.expect(ok && c.isBatch(w))
+	if !ok {
+		return
+	}
+	for _, server := range c.quorums.shared {
+		if !c.sim.IsUp(server) {
+			c.sim.Restart(server)
+		}
+	}
+
+	keys := append(w.queuedKeys, w.key)
+	c.readEach(keys, c.quorums.writers)
+	c.switchToReaders(c.quorums)
+	c.readEach(keys, c.quorums.readers)
+}
+
+// readEach reads keys at any of the given servers, and leaves the verdict to the linearizability check.
+func (c *tornWriteCheck) readEach(keys []string, among []int) {
+	for _, key := range keys {
+		_, answered := c.readAtAny(c.client, among, key)
+		c.expect(answered)
+		if !answered {
+			return
+		}
+	}
 }
 
 // isBatch reports whether a tear has hit a change that is clearly larger than that of a single write.
@@ -84,7 +125,7 @@ func exceedsOneWrite(tornBytes, bytesPerWrite, valueBytes int64) bool {
 	return tornBytes >= 2*valueBytes && tornBytes > bytesPerWrite+valueBytes/2
 }
 
-// An injectedFault is a recovery fault that has taken effect.
+// An injectedFault is a torn write or a recovery fault that has taken effect.
 type injectedFault struct {
 	name sim.Guarantee
 	at   time.Duration
@@ -94,11 +135,15 @@ type injectedFault struct {
 func (c *tornWriteCheck) expectFault(tookEffect bool) {
 	c.expect(tookEffect)
 	if c.isComplete {
-		c.recoveryFaults = append(c.recoveryFaults, injectedFault{name: c.guarantee, at: c.sim.Now()})
+		c.recordFault()
 	}
 }
 
-// recoveryFaultBefore returns the latest recovery fault before the failure of a run, if it has one. A bad recovery can
+func (c *tornWriteCheck) recordFault() {
+	c.recoveryFaults = append(c.recoveryFaults, injectedFault{name: c.guarantee, at: c.sim.Now()})
+}
+
+// recoveryFaultBefore returns the latest injectedFault before the failure of a run, if it has one. A bad recovery can
 // lose both earlier and later writes.
 func (v *Validator) recoveryFaultBefore(r *rules.Result) sim.Guarantee {
 	for _, fault := range slices.Backward(v.recoveryFaults) {
@@ -137,38 +182,78 @@ func (c *tornWriteCheck) startWriters(with sim.Guarantee) (writable int, ok bool
 // canDependOnFollower reports whether the majorities share a single server, which need not be their leader.
 func (q quorums) canDependOnFollower() bool { return len(q.shared) == 1 && len(q.minority) > 0 }
 
-// interruptRepairs makes the shared servers lose power while they start, and while no peer is up to restore their logs.
-// This finds a repair that is not atomic, such as truncating the log and writing it again.
-func (c *tornWriteCheck) interruptRepairs() {
+// interruptEachSync runs rounds in which the shared servers lose power again while they start, one fsync later in each
+// round. This finds a repair that is not atomic, such as truncating the log and writing it again. Each round needs a
+// newly torn record, because a server skips the steps of a repair that it has already made. The result reports whether
+// the rounds got past the last fsync of the start.
+func (c *tornWriteCheck) interruptEachSync(logSync int, t tear) (coveredAll bool) {
+	spareRounds := 3 // for those in which another fsync comes before that of the record
+	for nth := 1; nth <= maxStartSyncs; {
+		w, ok := c.beginRound(logSync, t, interruptedRepair)
+		if !ok {
+			return false
+		}
+		if w.isTorn {
+			c.recordFault()
+		}
+
+		hasNthSync := c.interruptStarts(nth)
+		c.finishRound(w)
+		if c.needsAllPeers {
+			return false
+		}
+		if !w.isTorn && spareRounds > 0 {
+			spareRounds--
+			continue
+		}
+
+		c.expect(w.isTorn)
+		if !hasNthSync {
+			return true
+		}
+		nth++
+	}
+
+	c.notes = append(c.notes, fmt.Sprintf(
+		"%s only covered the first %d fsyncs after a server's start", interruptedRepair, maxStartSyncs))
+	return false
+}
+
+// interruptStarts makes each shared server lose power in the nth fsync of its start, while no peer is up to restore its
+// log. It reports whether any of them got that far.
+func (c *tornWriteCheck) interruptStarts(nth int) (hasNthSync bool) {
 	for _, server := range c.quorums.writers {
 		c.faults.Kill(server)
 	}
 	for _, server := range c.quorums.shared {
-		coveredAll := c.interruptEachSync(server)
-		c.expect(coveredAll)
+		crashed := c.interruptStart(server, nth)
+		if !crashed {
+			continue
+		}
+		hasNthSync = true
+
+		// Resuming a repair must be atomic too, and may take fewer or more steps.
+		c.interruptStart(server, 1+c.sim.Rand.IntN(nth))
+		c.interruptStart(server, nth+1)
 	}
+	return hasNthSync
 }
 
-// interruptEachSync starts a server repeatedly, and cuts its power one fsync later each time. It reports whether it got
-// past the last fsync of the start.
-func (c *tornWriteCheck) interruptEachSync(server int) (coveredAll bool) {
-	for nth := 1; nth <= maxStartSyncs; nth++ {
-		c.sim.Restart(server)
-		began := c.sim.Now()
-		c.cluster.Servers[server].SetTear(disk.TearAllData)
-		c.sim.CrashBeforeSave(server, nth)
+// interruptStart starts a server, and cuts its power in its nth fsync. If the server has made no such fsync by the time
+// that a cluster would have formed, it cuts the power then and returns false.
+func (c *tornWriteCheck) interruptStart(server, nth int) (crashed bool) {
+	c.sim.Restart(server)
+	began := c.sim.Now()
+	c.cluster.Servers[server].SetTear(repairTears[c.sim.Seed()%uint64(len(repairTears))])
+	c.sim.CrashBeforeSave(server, nth)
 
-		crashed := c.sim.Until(c.cluster.FormationTime(), func() bool { return !c.sim.IsUp(server) })
-		if !crashed { // The repair may not sync at all.
-			c.sim.RemoveCrashPoint(server)
-			c.losePower(server, disk.LoseAllData)
-		}
-		c.expect(c.cluster.Servers[server].Status().LostPowerAt >= began)
-		if !crashed {
-			return true
-		}
+	crashed = c.sim.Until(c.cluster.FormationTime(), func() bool { return !c.sim.IsUp(server) })
+	if !crashed { // The repair may not sync at all.
+		c.sim.RemoveCrashPoint(server)
+		c.losePower(server, disk.LoseAllData)
 	}
-	return false
+	c.expect(c.cluster.Servers[server].Status().LostPowerAt >= began)
+	return crashed
 }
 
 // losePower cuts the power of a server at once, with the given outcome for its disk.
@@ -183,18 +268,23 @@ func (c *tornWriteCheck) losePower(server int, outcome disk.Tear) {
 
 // queueWrites pauses the shared servers briefly, and starts writes that they can store with one fsync when they resume.
 // It returns a function that waits for those writes.
-func (c *tornWriteCheck) queueWrites(writable int) (wait func()) {
+func (c *tornWriteCheck) queueWrites(writable int) (wait func() (keys []string)) {
 	const queuedWrites = 2
+	keys := make([]string, queuedWrites)
 	var writes []func()
-	for range queuedWrites {
+	for i := range keys {
 		writer := c.connectWriter(writable, workload.DefaultTimeout)
-		writes = append(writes, func() { writer.PutFreshKey(writable) })
+		writes = append(writes, func() { keys[i], _ = writer.PutFreshKey(writable) })
 	}
 
 	for _, server := range c.quorums.shared {
 		c.sim.Pause(server, deliveryTime)
 	}
-	return c.sim.InBackground(writes...)
+	awaitWrites := c.sim.InBackground(writes...)
+	return func() []string {
+		awaitWrites()
+		return keys
+	}
 }
 
 // connectWriter returns a new client with medium values, which is already connected to a server.
@@ -204,86 +294,4 @@ func (c *tornWriteCheck) connectWriter(server int, timeout time.Duration) *workl
 	writer.GetProbeKey(server)
 	c.awaitFollowers() // The read may go through the log.
 	return writer
-}
-
-// runUnsyncedRound kills a follower in the nth fsync of a write that needs its acknowledgement, and restarts it. The
-// follower must sync the record that it finds before it acknowledges it, because its power fails right afterwards.
-func (c *tornWriteCheck) runUnsyncedRound(nth int, outcome disk.Tear) {
-	if c.needsAllPeers || !c.quorums.canDependOnFollower() {
-		c.expect(false)
-		return
-	}
-	writable, ok := c.startWriters(unsyncedRecord)
-	c.expect(ok)
-	if !ok {
-		return
-	}
-	follower := c.quorums.shared[0]
-	writer := c.connectWriter(writable, max(workload.DefaultTimeout, c.cluster.RecoveryTime()))
-
-	if outcome == disk.LoseMetadata { // The check only counts for a rename that this write makes.
-		c.expect(!c.cluster.Servers[follower].Machine.HasUnsyncedRename())
-	}
-
-	var key string
-	var acknowledged bool
-	var returnedAt time.Duration
-	c.faults.KillAtSync(follower, nth)
-	awaitWrite := c.sim.InBackground(func() {
-		key, acknowledged = writer.PutFreshKey(writable)
-		returnedAt = c.sim.Now()
-	})
-	wasKilled := c.sim.Until(c.cluster.Election/5, func() bool { return !c.sim.IsUp(follower) })
-	c.sim.RemoveCrashPoint(follower)
-	if outcome == disk.LoseMetadata {
-		c.expect(c.cluster.Servers[follower].Machine.HasUnsyncedRename())
-	}
-	c.sim.Sleep(deliveryTime) // An acknowledgement by the killed process would be a different bug.
-	c.sim.Restart(follower)
-	awaitWrite()
-	c.expect(acknowledged)
-	if !acknowledged {
-		return
-	}
-
-	c.losePower(follower, outcome)
-	status := c.cluster.Servers[follower].Status()
-	tookEffect := wasKilled && returnedAt > status.StartedAt && status.LostPowerAt >= returnedAt
-	c.expectFault(tookEffect)
-
-	minBytes := max(1, int64(c.mediumValueSize()/2)) // The program may compress the value.
-	hitsRecord := func(l servers.Loss) bool { return l.At >= returnedAt && l.MaxInherited >= minBytes }
-	if tookEffect && slices.ContainsFunc(status.Losses, hitsRecord) {
-		c.unsynced = &unsyncedWrite{
-			key: key, follower: follower, restartedAt: status.StartedAt, lostAt: status.LostPowerAt,
-		}
-	}
-	c.requireAtReaders(key)
-}
-
-// An unsyncedWrite was acknowledged by a restarted follower, which then lost what its previous process had not synced.
-type unsyncedWrite struct {
-	key                 string
-	follower            int
-	restartedAt, lostAt time.Duration
-}
-
-// explains detects [raftiface.FactUnsyncedAfterRestart]. It is false if w is nil.
-func (w *unsyncedWrite) explains(r *rules.Result) bool {
-	if w == nil {
-		return false
-	}
-
-	// Decoded messages can reveal the loss in the next election, before a client can miss the write.
-	if p := r.Failure.Property; p == rules.AcknowledgedEntries || p == rules.ElectionRestriction {
-		invalid := r.Rules.First
-		if invalid == nil || invalid.Rule != p || invalid.Event.From != w.follower || len(invalid.Against) == 0 {
-			return false
-		}
-		acknowledgedAt := invalid.Against[0].At
-		return w.restartedAt <= acknowledgedAt && acknowledgedAt <= w.lostAt && w.lostAt < invalid.Event.At
-	}
-
-	hasOtherKey := func(op checker.Operation) bool { return op.Input.Key != w.key }
-	return mayBeStaleRead(r) && !slices.ContainsFunc(r.Check.Contradiction.Operations, hasOtherKey)
 }

@@ -176,36 +176,46 @@ func (c *tornWriteCheck) tearLog(t tear) {
 // runRound has one majority acknowledge a write, tears the next write in its nth fsync, and reads both at the other
 // majority. It returns the zero value if it does not get as far as the second write.
 func (c *tornWriteCheck) runRound(nth int, t tear, with sim.Guarantee) tornWrite {
+	w, ok := c.beginRound(nth, t, with)
+	if !ok {
+		return tornWrite{}
+	}
+	if with == tornBatch {
+		c.expectFault(c.isBatch(w))
+	}
+	c.finishRound(w)
+	return w
+}
+
+// beginRound makes the two writes of a round. ok is false if the first one was not acknowledged.
+func (c *tornWriteCheck) beginRound(nth int, t tear, with sim.Guarantee) (w tornWrite, ok bool) {
 	writable, ok := c.startWriters(with)
 	if !ok {
-		return tornWrite{}
+		return tornWrite{}, false
 	}
-	key, ok := c.writeBefore(t, writable)
+	previousKey, ok := c.writeBefore(t, writable)
 	if !ok {
-		return tornWrite{}
+		return tornWrite{}, false
 	}
 
-	awaitBatch := func() {}
+	awaitBatch := func() []string { return nil }
 	if with == tornBatch {
 		awaitBatch = c.queueWrites(writable)
 	}
-	w := c.tearWrite(writable, c.quorums.shared, nth, t)
-	awaitBatch()
-	switch with {
-	case interruptedRepair:
-		c.expectFault(w.isTorn)
-		c.interruptRepairs()
-	case tornBatch:
-		c.expectFault(c.isBatch(w))
-	}
+	w = c.tearWrite(writable, c.quorums.shared, nth, t)
+	w.previousKey = previousKey
+	w.queuedKeys = awaitBatch()
+	return w, true
+}
 
-	c.requireAtReaders(key)
+// finishRound reads the two writes of a round at the readers.
+func (c *tornWriteCheck) finishRound(w tornWrite) {
+	c.requireAtReaders(w.previousKey)
 	if !c.needsAllPeers {
 		// A server that has accepted the damaged record has the longest log, so its copy is the one that clients get.
 		_, answered := c.readAtAny(c.client, c.quorums.readers, w.key)
 		c.expect(answered)
 	}
-	return w
 }
 
 // runPlainRound is a round in which the writers are killed right after their acknowledgement, without a tear.
@@ -238,10 +248,12 @@ func (c *tornWriteCheck) requireAtReaders(key string) {
 // A tornWrite is the outcome of a write for which servers had crash points.
 type tornWrite struct {
 	key          string
+	previousKey  string   // of the acknowledged write before it; only set in a round
+	queuedKeys   []string // of the other writes in its batch
 	acknowledged bool
 	crashed      bool  // Every victim has reached its crash point.
 	isTorn       bool  // Every victim has lost part of a change that was large enough to contain the value.
-	tornBytes    int64 // the size of the largest such change
+	tornBytes    int64 // the largest [servers.Loss.MaxUpdate] of those power losses
 }
 
 // tearWrite writes a fresh key. Each victim loses power in its nth fsync, if it gets that far.
@@ -270,9 +282,12 @@ func (c *tornWriteCheck) tearWrite(writable int, victims []int, nth int, t tear)
 		w.isTorn = w.isTorn && slices.ContainsFunc(s.Status().Losses, hitsValue)
 		for _, l := range s.Status().Losses {
 			if hitsValue(l) {
-				w.tornBytes = max(w.tornBytes, l.MaxUnsynced)
+				w.tornBytes = max(w.tornBytes, l.MaxUpdate)
 			}
 		}
+	}
+	if w.crashed && c.guarantee == scenario.TornWrites {
+		c.recordFault()
 	}
 	return w
 }
