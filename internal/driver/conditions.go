@@ -16,7 +16,8 @@ import (
 // conditions returns what a run of this task has tested.
 func (s *task) conditions(r results.Run) saved.Conditions {
 	c := saved.Conditions{
-		Version: project.Version(), Declared: s.declared(), Operations: saved.NeededOperations(r),
+		Version: project.Version(), Declared: s.declared(),
+		Operations: saved.Operations(r), Checks: saved.NeededChecks(r),
 		Decoded: r.MessagesRead > 0, Unreadable: r.Unreadable, IncompleteRules: r.IncompleteRules,
 	}
 	c.AddUnmet(r)
@@ -81,11 +82,13 @@ type audit struct {
 	known   []raftiface.KnownIssue
 	doubts  []string     // those that no further run can dispel
 	unseen  []string     // the operations of the failed run that no run has completed since
+	missing []string     // likewise for [saved.Conditions.Checks]
 	counts  saved.Counts // of the replay and its variations
 }
 
 func (s *task) newAudit(f *saved.Failure, replay results.Run) *audit {
 	a := &audit{failure: f, known: s.impl.Known, unseen: slices.Clone(f.Conditions.Operations)}
+	a.missing = slices.Clone(f.Conditions.Checks)
 	a.doubts = f.Doubts(replay, s.conditions(replay))
 	a.add(replay)
 	return a
@@ -97,6 +100,7 @@ func (a *audit) add(r results.Run) {
 	countVariation(&a.counts, a.failure, r, isSame)
 	completed := saved.Operations(r)
 	a.unseen = slices.DeleteFunc(a.unseen, func(kind string) bool { return slices.Contains(completed, kind) })
+	a.missing = slices.DeleteFunc(a.missing, func(check string) bool { return r.Guarantees[check] > 0 })
 
 	// The runs that end early might be exactly those that would show the bug.
 	doubt := ""
@@ -117,6 +121,9 @@ func (a *audit) add(r results.Run) {
 // result returns [saved.Outcome.Doubts].
 func (a *audit) result() []string {
 	doubts := slices.Clone(a.doubts)
+	if len(a.missing) > 0 {
+		doubts = append(doubts, "these faults no longer take effect in any run: "+strings.Join(a.missing, ", "))
+	}
 	if before := a.failure.Before; len(doubts) == 0 && before.MayBeHiddenIn(a.counts) {
 		doubts = append(doubts, fmt.Sprintf("%d of %d runs miss their target state or have no verdict, "+
 			"but only %d of %d did before", a.counts.Unchecked, a.counts.Total(), before.Unchecked, before.Total()))

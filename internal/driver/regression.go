@@ -79,6 +79,7 @@ func (s *task) inheritCounts(failed results.Run) {
 		again.Before = s.regression.Failure.Before
 		again.Conditions.Unmet = s.regression.Failure.Conditions.Unmet
 		again.Conditions.Operations = s.regression.Failure.Conditions.Operations
+		again.Conditions.Checks = s.regression.Failure.Conditions.Checks
 		_ = again.Write(dir) // A replay tells the user if counts are missing.
 	}
 }

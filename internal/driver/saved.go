@@ -208,7 +208,7 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 		}
 		// Only the property is compared, because an edit can change the line number in a signature.
 		isSame := r.Failure != nil && r.Failure.Property == f.Property
-		countVariation(&o.Now, f, r.Run, isSame)
+		countAfterEdit(&o.Now, f, r.Run, isSame)
 		if r.IsViolation() {
 			failed = &r
 			break

@@ -267,16 +267,33 @@ func TestShrunkFailureNeedsOnlyThePreconditionsThatItMet(t *testing.T) {
 
 func TestReplayMustStillTearWrites(t *testing.T) {
 	s, complete, f := savedTask(t)
+	complete.Program = &rules.ProgramEvidence{RecoveryFault: string(scenario.TornWrites)}
 	complete.Guarantees = map[string]int{string(scenario.TornWrites): 1}
 	f.Conditions = s.conditions(complete)
 	incomplete := complete
 	incomplete.Guarantees = map[string]int{string(scenario.TornWrites): 0}
 
 	audit := s.newAudit(f, incomplete)
-	require.Equal(t, []string{"no run completes these operations anymore: recovery from torn writes"}, audit.result())
+	require.Equal(t, []string{"these faults no longer take effect in any run: torn-writes"}, audit.result())
 
 	audit.add(complete)
 	require.Empty(t, audit.result())
+}
+
+func TestVariationOnlyCountsIfItsRecoveryFaultTakesEffect(t *testing.T) {
+	s, r, f := savedTask(t)
+	r.Program = &rules.ProgramEvidence{RecoveryFault: "torn-batch"}
+	f.Conditions = s.conditions(r)
+
+	var before, now saved.Counts
+	for _, completed := range []int{0, 1, 0} {
+		r.Guarantees = map[string]int{"torn-batch": completed}
+		const isSame = false
+		countVariation(&before, f, r, isSame)
+		countAfterEdit(&now, f, r, isSame)
+	}
+	require.Equal(t, saved.Counts{Passed: 3}, before)
+	require.Equal(t, saved.Counts{Passed: 1, Unchecked: 2}, now)
 }
 
 func TestReplayMustStillSendSnapshots(t *testing.T) {

@@ -70,6 +70,16 @@ func countVariation(counts *saved.Counts, f *saved.Failure, r results.Run, isSam
 	}
 }
 
+// countAfterEdit is like countVariation, but a pass also needs the faults of the failure to take effect. The count
+// before the edit must not require that, because it would overstate how often the bug shows.
+func countAfterEdit(counts *saved.Counts, f *saved.Failure, r results.Run, isSame bool) {
+	if saved.Passes(r, f.Property) && !isSame && !f.Conditions.HasChecks(r) {
+		counts.Unchecked++
+		return
+	}
+	countVariation(counts, f, r, isSame)
+}
+
 // measure continues counts with further variations of a failed run, until they suffice or the time is over. A fix can
 // only be confirmed against this failure rate, which cannot be measured once the user has edited the code. It also
 // relaxes the conditions of f by what the failing variations did not need.

@@ -22,8 +22,10 @@ type Conditions struct {
 	Declared map[string]string `json:"declared,omitempty"`
 	// Known has a hash of each known issue.
 	Known []string `json:"known,omitempty"`
-	// Operations is the result of [NeededOperations], less what [Conditions.AddVariation] has removed.
+	// Operations is the result of [Operations], less what [Conditions.AddVariation] has removed.
 	Operations []string `json:"operations,omitempty"`
+	// Checks is the result of [NeededChecks]. A variation that passes only counts if it has completed all of them.
+	Checks []string `json:"checks,omitempty"`
 	// Decoded means that some messages could be decoded. The other two fields are those of [results.Run].
 	Decoded         bool             `json:"decoded,omitempty"`
 	Unreadable      []string         `json:"unreadable,omitempty"`
@@ -79,36 +81,31 @@ func (f *Failure) NotReachedBy(r results.Run) string {
 
 const snapshotTransfer = "snapshot transfer"
 
-// NeededOperations returns the [Operations] of a failed run that a fix must keep. A fault during recovery need not take
-// effect in a correct server, so its check only counts if the fault may have caused the failure.
-func NeededOperations(r results.Run) []string {
-	kinds := basicOperations(r)
-	if r.Program != nil && r.Program.RecoveryFault != "" {
-		kinds = append(kinds, nameOfCheck(r.Program.RecoveryFault))
+// NeededChecks returns the keys of [results.Run.Guarantees] whose faults may have caused the failure of a run. An edit
+// to the program can keep those from taking effect.
+func NeededChecks(r results.Run) (checks []string) {
+	if r.Program == nil || r.Program.RecoveryFault == "" {
+		return nil
 	}
-	return kinds
+	const tornWrites = string(scenario.TornWrites)
+	if r.Guarantees[tornWrites] > 0 { // Some programs cannot complete it, even without a bug.
+		checks = append(checks, tornWrites)
+	}
+	if r.Program.RecoveryFault != tornWrites {
+		checks = append(checks, r.Program.RecoveryFault)
+	}
+	return checks
 }
 
-// Operations returns the kinds of operations and checks that a run has completed.
+// HasChecks reports whether a run has completed all of [Conditions.Checks].
+func (c *Conditions) HasChecks(r results.Run) bool {
+	return !slices.ContainsFunc(c.Checks, func(check string) bool { return r.Guarantees[check] == 0 })
+}
+
+// Operations returns the kinds of operations that the clients and the administrator have completed in a run. Snapshot
+// transfers count too, because an edit to the program can turn them off.
 func Operations(r results.Run) []string {
-	kinds := basicOperations(r)
-	for _, guarantee := range slices.Sorted(maps.Keys(r.Guarantees)) {
-		if r.Guarantees[guarantee] > 0 {
-			kinds = append(kinds, nameOfCheck(guarantee))
-		}
-	}
-	return kinds
-}
-
-func nameOfCheck(guarantee string) string { return "the " + guarantee + " check" }
-
-// basicOperations returns the kinds of operations that the clients and the administrator have completed in a run. The
-// check of torn writes and snapshot transfers count too, because an edit to the program can turn them off.
-func basicOperations(r results.Run) []string {
 	kinds := slices.Clone(r.Kinds)
-	if r.Guarantees[string(scenario.TornWrites)] > 0 {
-		kinds = append(kinds, "recovery from torn writes")
-	}
 	if r.Program == nil {
 		return kinds
 	}

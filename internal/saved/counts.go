@@ -94,5 +94,5 @@ func (c Counts) variationsToDetect() int {
 	if c.Failed == 0 {
 		return MinVariations
 	}
-	return min(expectedFailures*c.Checked()/c.Failed, limit)
+	return min(expectedFailures*c.Total()/c.Failed, limit)
 }

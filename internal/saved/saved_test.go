@@ -110,6 +110,11 @@ func TestFixOfABugThatAlwaysShowed(t *testing.T) {
 	require.True(t, before.MayBeHiddenIn(Counts{Passed: 20, Unchecked: 80}))
 }
 
+func TestRegressionAllowsForVariationsThatProveNothing(t *testing.T) {
+	require.Equal(t, 10, Counts{Failed: 10, Passed: 10}.variationsToDetect())
+	require.Equal(t, 50, Counts{Failed: 10, Passed: 10, Unchecked: 80}.variationsToDetect())
+}
+
 func TestReadSaysWhereAFailureHasMoved(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "A")
 	require.NoError(t, runfile.WriteDir(dir, map[string][]byte{runfile.ReplayName: nil}))
@@ -121,10 +126,12 @@ func TestReadSaysWhereAFailureHasMoved(t *testing.T) {
 func TestFixOnlyNeedsTheCheckThatFailed(t *testing.T) {
 	var r results.Run
 	r.Program = &rules.ProgramEvidence{}
-	r.Guarantees = map[string]int{"torn-batch": 1, "interrupted-repair": 0}
-	require.Equal(t, []string{"the torn-batch check"}, Operations(r))
-	require.Empty(t, NeededOperations(r))
+	r.Guarantees = map[string]int{"torn-writes": 1, "torn-batch": 1, "interrupted-repair": 0}
+	require.Empty(t, NeededChecks(r))
 
 	r.Program.RecoveryFault = "interrupted-repair"
-	require.Equal(t, []string{"the interrupted-repair check"}, NeededOperations(r))
+	require.Equal(t, []string{"torn-writes", "interrupted-repair"}, NeededChecks(r))
+
+	r.Program.RecoveryFault = "torn-writes"
+	require.Equal(t, []string{"torn-writes"}, NeededChecks(r))
 }

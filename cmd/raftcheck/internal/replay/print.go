@@ -145,7 +145,8 @@ func (r *replay) advise(o *saved.Outcome) string {
 	if !ok {
 		return "That could be luck, because any edit changes the timing. To find out, " + measure
 	}
-	text := fmt.Sprintf("To rule out luck, %d must pass. Replay with %s", passes, flagForRuns(o, passes))
+	runs := passes * (o.Now.Total() + 1) / (o.Now.Passed + 1) // Some variations may not count.
+	text := fmt.Sprintf("To rule out luck, %d must pass. Replay with %s", passes, flagForRuns(o, runs))
 	if o.Before.IsWellMeasured() {
 		return text + "." + r.suggestShrunk()
 	}
