@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
 func TestOnlyIncompleteGuaranteesAreNamed(t *testing.T) {
@@ -12,4 +14,17 @@ func TestOnlyIncompleteGuaranteesAreNamed(t *testing.T) {
 
 	e.Guarantees["retries"] = 0
 	require.Equal(t, "46 recovery checks completed after faults, but none for retries", e.describeGuarantees())
+}
+
+func TestNoteNamesTheChecksThatNoRunOfAProgramCompleted(t *testing.T) {
+	var run Run
+	run.Program = &rules.ProgramEvidence{}
+	run.Guarantees = map[string]int{"torn-writes": 1, "torn-batch": 0}
+	r := Results{Runs: []Run{run}}
+	const want = "no run could complete these checks: torn-batch (see docs/reference/faults.md)"
+	require.Equal(t, []Note{{Text: want}}, r.programNotes())
+
+	run.Guarantees = map[string]int{"torn-batch": 1}
+	r.Runs = append(r.Runs, run)
+	require.Empty(t, r.programNotes())
 }

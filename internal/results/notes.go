@@ -110,6 +110,10 @@ func (r *Results) programNotes() (notes []Note) {
 			notes = append(notes, Note{Text: fmt.Sprintf("the admin operation %s never succeeded", name)})
 		}
 	}
+	if incomplete := r.Evidence().incompleteGuarantees(); len(incomplete) > 0 {
+		const format = "no run could complete these checks: %s (see docs/reference/faults.md)"
+		notes = append(notes, Note{Text: fmt.Sprintf(format, strings.Join(incomplete, ", "))})
+	}
 	if e.IsCommand && e.DivergedSeeds == 0 && e.ReproducedSyscalls == 0 {
 		notes = append(notes, Note{Text: "determinism was not checked, because that needs the scenario NoFaults"})
 	}

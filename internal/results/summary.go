@@ -62,19 +62,21 @@ func (r *Results) describeCaveats() (text string) {
 // describeGuarantees counts the checks, and names only the kinds that were attempted but never completed.
 func (e Evidence) describeGuarantees() string {
 	total := 0
-	var incomplete []string
-	for _, guarantee := range slices.Sorted(maps.Keys(e.Guarantees)) {
-		total += e.Guarantees[guarantee]
-		if e.Guarantees[guarantee] == 0 {
-			incomplete = append(incomplete, guarantee)
-		}
+	for _, count := range e.Guarantees {
+		total += count
 	}
 
 	text := plural(total, "recovery check") + " completed after faults"
-	if len(incomplete) > 0 {
+	if incomplete := e.incompleteGuarantees(); len(incomplete) > 0 {
 		text += ", but none for " + strings.Join(incomplete, ", ")
 	}
 	return text
+}
+
+// incompleteGuarantees returns the sorted names of the checks that were attempted but never completed.
+func (e Evidence) incompleteGuarantees() []string {
+	names := slices.Sorted(maps.Keys(e.Guarantees))
+	return slices.DeleteFunc(names, func(name string) bool { return e.Guarantees[name] > 0 })
 }
 
 // describeProgram returns the lines of the summary that are specific to programs.
