@@ -217,7 +217,8 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 		audit.add(r.Run)
 		awaitsOperation := len(audit.unseen) > 0 && limit > 0 // The user has given time for a rare one.
 		isConfirmed := o.IsFixed() && time.Since(began) >= minConfirmTime && !awaitsOperation
-		isFutile := len(audit.doubts) > 0 && o.Now.Total() >= saved.MinVariations
+		lacksFault := len(audit.missing) > 0 && limit == 0
+		isFutile := (len(audit.doubts) > 0 || lacksFault) && o.Now.Total() >= saved.MinVariations
 		if isConfirmed || isFutile || o.Now.Failed > 0 {
 			break
 		}

@@ -312,7 +312,7 @@ func TestTornRecords(t *testing.T) {
 		require.Nil(t, r.Failure)
 		require.Equal(t, map[string]int{"torn-writes": 0, "unsynced-record": 0}, r.Guarantees)
 	})
-	t.Run("a fault that only hits a temporary file does not count", func(t *testing.T) {
+	t.Run("a recovery fault that only hits a temporary file does not count", func(t *testing.T) {
 		for seed, want := range map[uint64]map[string]int{
 			2: {"torn-writes": 1, "unsynced-record": 0, "unsynced-rename": 1},
 			4: {"torn-writes": 1, "torn-batch": 0},
@@ -321,6 +321,12 @@ func TestTornRecords(t *testing.T) {
 			require.Nil(t, r.Failure)
 			require.Equal(t, want, r.Guarantees)
 		}
+	})
+	t.Run("the result shows that a torn write has kept a server from starting", func(t *testing.T) {
+		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("EXIT=1"))
+		requireFailure(t, r, rules.Recovery, "torn record")
+		require.Equal(t, "torn-writes", r.Program.RecoveryFault)
+		require.Equal(t, map[string]int{"torn-writes": 1}, r.Guarantees)
 	})
 	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("KEEP=1", "META=3"))

@@ -159,7 +159,8 @@ func (v *Validator) describeLosses(r *rules.Result) []string {
 		if len(losses) == 0 {
 			continue
 		}
-		if v.recoveryFaultBefore(r) != interruptedRepair || within.from == 0 { // Any step of a repair can lose a write.
+		anyMayMatter := v.recoveryFaultBefore(r) == interruptedRepair && within.from > 0
+		if !anyMayMatter {
 			losses = lossesToQuote(losses, property, within.from)
 		}
 		for _, loss := range losses {

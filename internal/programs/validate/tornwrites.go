@@ -105,15 +105,15 @@ func (c *tornWriteCheck) tearRecords(first, second tear) {
 	c.runPlainRound()
 }
 
-// check runs steps, and counts the guarantee if they all have their intended effect.
+// check runs steps, and counts the guarantee if they all have their intended effect. It also counts if a failure ends
+// the steps early, because a replay must then complete the check to confirm a fix.
 func (c *tornWriteCheck) check(guarantee sim.Guarantee, steps func()) {
 	c.sim.ExpectGuarantee(guarantee)
 	c.guarantee = guarantee
 	c.isComplete = true
 
+	defer c.countIfComplete()
 	steps()
-
-	c.countIfComplete()
 }
 
 // expect records whether a step has had its intended effect.
@@ -240,7 +240,6 @@ func (c *tornWriteCheck) requireAtReaders(key string) {
 	c.expect(answered)
 
 	if answered && read.Value == "" { // Servers that have lost their logs can flood each other, which is slow to run.
-		c.countIfComplete() // A replay must then complete the check to confirm a fix.
 		c.sim.Fail(rules.Linearizability, "an acknowledged write was missing after the servers had restarted")
 	}
 }
