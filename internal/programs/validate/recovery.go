@@ -25,9 +25,14 @@ const (
 // maxStartSyncs is how many fsyncs of a start are interrupted in turn. Each one costs a round.
 const maxStartSyncs = 16
 
-// repairTears are the outcomes of a power loss during a repair. The seed chooses one, and the default seeds that
-// interrupt repairs (1, 5 and 6) cover them all.
-var repairTears = []disk.Tear{disk.TearJournal, disk.TearAllData, disk.TearLastSector}
+// chooseRepairTear returns the outcome of a power loss during a repair. The default seeds that interrupt repairs (1, 5
+// and 6) cover all three. Later seeds shift the cycle, because cluster sizes often have the same period.
+func chooseRepairTear(seed uint64) disk.Tear {
+	outcomes := []disk.Tear{disk.TearJournal, disk.TearAllData, disk.TearLastSector}
+	n := uint64(len(outcomes))
+	shift := seed / (n * uint64(len(tears)))
+	return outcomes[(seed+shift)%n]
+}
 
 // deliveryTime is long enough for the messages of a write to arrive, and too short for an election.
 const deliveryTime = 30 * time.Millisecond
@@ -244,7 +249,7 @@ func (c *tornWriteCheck) interruptStarts(nth int) (hasNthSync bool) {
 func (c *tornWriteCheck) interruptStart(server, nth int) (crashed bool) {
 	c.sim.Restart(server)
 	began := c.sim.Now()
-	c.cluster.Servers[server].SetTear(repairTears[c.sim.Seed()%uint64(len(repairTears))])
+	c.cluster.Servers[server].SetTear(chooseRepairTear(c.sim.Seed()))
 	c.sim.CrashBeforeSave(server, nth)
 
 	crashed = c.sim.Until(c.cluster.FormationTime(), func() bool { return !c.sim.IsUp(server) })

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/disk"
 )
 
 func TestExceedsOneWrite(t *testing.T) {
@@ -20,4 +22,23 @@ func TestExceedsOneWrite(t *testing.T) {
 	} {
 		require.Equal(t, c.want, exceedsOneWrite(c.tornBytes, c.bytesPerWrite, c.valueBytes), name)
 	}
+}
+
+func TestRepairTearsAreCombinedWithClusterSizes(t *testing.T) {
+	type combination struct {
+		outcome disk.Tear
+		size    uint64
+	}
+	combinations := func(lastSeed, sizes uint64) int {
+		seen := map[combination]bool{}
+		for seed := uint64(1); seed <= lastSeed; seed++ {
+			first, second := chooseTears(seed)
+			if first.recoveryFault == interruptedRepair || second.recoveryFault == interruptedRepair {
+				seen[combination{chooseRepairTear(seed), seed % sizes}] = true
+			}
+		}
+		return len(seen)
+	}
+	require.Equal(t, 3, combinations(6, 1), "the default seeds")
+	require.Equal(t, 3*3, combinations(45, 3))
 }

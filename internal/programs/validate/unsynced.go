@@ -69,8 +69,7 @@ func (c *tornWriteCheck) runUnsyncedRound(nth int, outcome disk.Tear) (hasWaited
 	c.sim.Sleep(deliveryTime) // An acknowledgement by the killed process would be a different bug.
 
 	// The follower may soon store another entry, whose fsync would make the record durable before the power fails.
-	c.sim.Note("fsyncs on server %d take up to %v, until the write returns", follower, deliveryTime)
-	machine.SetSyncTime(deliveryTime)
+	c.faults.SlowSyncs(follower, deliveryTime)
 	c.sim.Restart(follower)
 	awaitWrite()
 	machine.SetSyncTime(0)
@@ -80,7 +79,7 @@ func (c *tornWriteCheck) runUnsyncedRound(nth int, outcome disk.Tear) (hasWaited
 	}
 
 	hasWaited = wasKilled && returnedAt > c.cluster.Servers[follower].Status().StartedAt
-	if isLaterSync && !hasWaited { // The follower acknowledges a record before this fsync.
+	if isLaterSync && !hasWaited { // A record is acknowledged before this fsync, if it has one.
 		return false
 	}
 
