@@ -264,7 +264,7 @@ func TestTornRecords(t *testing.T) {
 		for _, p := range []programs.Setup{correct, withEnv("UNSYNCED=1", "DSYNC=1")} {
 			r = run.on(t, p)
 			require.Nil(t, r.Failure)
-			require.Equal(t, 1, r.Guarantees["unsynced-record"])
+			require.Equal(t, 3, r.Guarantees["unsynced-record"])
 			require.NotContains(t, r.Guarantees, "unsynced-rename")
 		}
 	})
@@ -293,7 +293,11 @@ func TestTornRecords(t *testing.T) {
 
 			r = run.on(t, withEnv(c.env...))
 			require.Nil(t, r.Failure)
-			require.Equal(t, 1, r.Guarantees[check])
+			attempts := 1
+			if check == "unsynced-record" {
+				attempts = 3
+			}
+			require.Equal(t, attempts, r.Guarantees[check])
 			require.Empty(t, r.Program.RecoveryFault)
 		})
 	}

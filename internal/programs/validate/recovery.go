@@ -66,7 +66,9 @@ func (c *tornWriteCheck) checkRecoveryFault(t tear) {
 			c.checkBatch(secondLogSync, t)
 		}
 	case unsyncedRecord:
-		c.check(unsyncedRecord, c.killInEachSync)
+		for range unsyncedAttempts {
+			c.check(unsyncedRecord, c.killInEachSync)
+		}
 		for _, nth := range c.renameSyncs {
 			c.check(unsyncedRename, func() { c.runUnsyncedRound(nth, disk.LoseMetadata) })
 		}

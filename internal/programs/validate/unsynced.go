@@ -11,6 +11,10 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
+// unsyncedAttempts is how often a run checks [unsyncedRecord]. The bug stays hidden whenever the follower receives
+// another entry before it acknowledges the record, which happens to etcd in about half of the attempts.
+const unsyncedAttempts = 3
+
 // killInEachSync runs an unsynced round for the fsync of the log, and for each later one that precedes the follower's
 // acknowledgement. Such an fsync may be that of a header which commits the record.
 func (c *tornWriteCheck) killInEachSync() {
