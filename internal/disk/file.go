@@ -125,6 +125,14 @@ func (f *File) Unsynced() (bytes int64) {
 	return bytes
 }
 
+// UnsyncedData returns the data of the writes since the last sync, in the order in which they were made.
+func (f *File) UnsyncedData() (data []byte) {
+	for _, w := range f.writes {
+		data = append(data, w.data...)
+	}
+	return data
+}
+
 // unsyncedUpdate returns [Disk.MaxUnsyncedUpdate] for this file.
 func (f *File) unsyncedUpdate() (bytes int64) {
 	if f.durableLength == 0 {

@@ -167,6 +167,28 @@ func (in *instance) applySync(args protocol.SyncArgs) {
 	}
 }
 
+// dataOfPendingSync returns the unsynced data of the files that the next record syncs, or nil if it is not a sync. It
+// first flushes the queued writes that the sync covers.
+func (in *instance) dataOfPendingSync() (data []byte) {
+	isMirrored := in.files.missedChange == "" && in.exit.Err == nil
+	if !isMirrored || len(in.pending) == 0 {
+		return nil
+	}
+
+	switch r := in.pending[0]; r.Kind {
+	case protocol.Sync:
+		file := in.openFiles[r.Sync().File]
+		in.flushWrites(file, r.Sync().Writes)
+		return file.UnsyncedData()
+	case protocol.SyncAll:
+		in.flushAllWrites()
+		for _, file := range in.files.disk.All() {
+			data = append(data, file.UnsyncedData()...)
+		}
+	}
+	return data
+}
+
 func (in *instance) applyOpen(args protocol.OpenArgs) error {
 	name := path.Clean(string(args.Path))
 	if !args.IsNew {

@@ -13,6 +13,7 @@ import (
 func (m *Machine) Kill() {
 	defer m.lock()()
 	if in := m.instance; in != nil {
+		m.interruptedSync = in.dataOfPendingSync()
 		in.finishWrites()
 		in.destroy()
 		in.releaseConnections()
@@ -34,6 +35,7 @@ func (m *Machine) TearWrites(shape disk.Tear) []disk.Loss {
 func (m *Machine) losePower(damage func(*disk.Disk) []disk.Loss) []disk.Loss {
 	defer m.lock()()
 	if in := m.instance; in != nil {
+		m.interruptedSync = in.dataOfPendingSync()
 		in.destroy()
 	}
 	m.forgetConnections()
@@ -43,6 +45,13 @@ func (m *Machine) losePower(damage func(*disk.Disk) []disk.Loss) []disk.Loss {
 	}
 	m.files.isStale = true
 	return damage(m.files.disk)
+}
+
+// InterruptedSync returns the unsynced data of the file that the process was syncing at the latest kill or power loss,
+// if any. That includes a write with O_DSYNC, although a kill lets it complete. The caller must not change the data.
+func (m *Machine) InterruptedSync() []byte {
+	defer m.lock()()
+	return m.interruptedSync
 }
 
 // HasUnsyncedRename returns [disk.Disk.HasUnsyncedRename] for the machine's disk.

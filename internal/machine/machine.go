@@ -28,7 +28,8 @@ type Machine struct {
 	instance *instance // nil while no process runs
 	// killed holds the nodes of the processes that have ended since the last power loss. The kernel still serves their
 	// connections.
-	killed []*labrpc.Node
+	killed          []*labrpc.Node
+	interruptedSync []byte // see [Machine.InterruptedSync]
 
 	cpuTime           time.Duration // used by all instances so far
 	busiest           string        // the command line of a native program's busiest process

@@ -50,6 +50,10 @@ const syncMetadata = `
 	}
 `
 
+// delayMetadata is C++ that sets META to LATE_META once the server has restarted with an intact log. The log's fsync
+// is then no longer the one that the torn writes have identified.
+const delayMetadata = `if (getenv("LATE_META") && size > 0 && valid == size) setenv("META", getenv("LATE_META"), 1);`
+
 // repeatSync returns C++ that makes as many fsyncs as an environment variable says.
 func repeatSync(variable string) string {
 	return fmt.Sprintf(`for (int i = 0; getenv(%[1]q) && i < atoi(getenv(%[1]q)); i++) fsync(fd);`, variable)
@@ -170,6 +174,7 @@ func buildKVD(t *testing.T) (path string) {
 	replaceInFile(t, wal, "check(ftruncate", mishandleTornRecord+"check(ftruncate")
 	replaceInFile(t, wal, syncAtStart, `if (!getenv("UNSYNCED") || valid < size) `+syncAtStart)
 	replaceInFile(t, wal, "return records;", repeatSync("LATE_SYNCS")+`unlink("repairing"); return records;`)
+	replaceInFile(t, wal, "return records;", delayMetadata+"return records;")
 	replaceInFile(t, filepath.Join(dir, "raft.h"), "in >> log[index];",
 		`in >> log[index]; for (int i = index - 1; i > 0 && !log[i].term; i--) log[i] = {log[index].term, "NOOP"};`)
 	replaceInFile(t, filepath.Join(dir, "main.cc"), "std::replace(", skipLongValues+"std::replace(")
@@ -281,10 +286,13 @@ func TestTornRecords(t *testing.T) {
 		{"torn-batch", 4, nil, "GAP=1"},
 		{"unsynced-record", 2, nil, "UNSYNCED=1"},
 		{"unsynced-record", 2, []string{"LENGTH=1"}, "UNSYNCED_LENGTH=1"},
+		{"unsynced-record", 2, []string{"LATE_META=1"}, "UNSYNCED=1"},
+		{"unsynced-record", 2, []string{"LATE_META=1", "LARGE=1"}, "UNSYNCED=1"},
+		{"unsynced-record", 2, []string{"LATE_META=3", "LENGTH=1"}, "UNSYNCED_LENGTH=1"},
 		{"unsynced-rename", 2, []string{"RENAME=1"}, "UNSYNCED=1"},
 	} {
 		check := c.check
-		t.Run("the result shows that "+check+" has found "+c.bug, func(t *testing.T) {
+		t.Run("the result shows that "+check+" has found "+strings.Join(append(c.env, c.bug), " "), func(t *testing.T) {
 			run := storeRun{servers: 3, seed: c.seed, steps: probeTornWrites}
 			r := run.on(t, withEnv(append(c.env, c.bug)...))
 			requireFailure(t, r, rules.Linearizability, "^stale read")
@@ -294,7 +302,7 @@ func TestTornRecords(t *testing.T) {
 			r = run.on(t, withEnv(c.env...))
 			require.Nil(t, r.Failure)
 			attempts := 1
-			if check == "unsynced-record" {
+			if strings.HasPrefix(check, "unsynced") {
 				attempts = 3
 			}
 			require.Equal(t, attempts, r.Guarantees[check])
@@ -316,9 +324,14 @@ func TestTornRecords(t *testing.T) {
 		require.Nil(t, r.Failure)
 		require.Equal(t, map[string]int{"torn-writes": 0, "unsynced-record": 0}, r.Guarantees)
 	})
+	t.Run("a kill before the record is written does not count", func(t *testing.T) {
+		r := storeRun{servers: 3, seed: 2, steps: probeTornWrites}.on(t, withEnv("LATE_META=8", "LARGE=1"))
+		require.Nil(t, r.Failure)
+		require.Equal(t, map[string]int{"torn-writes": 1, "unsynced-record": 0}, r.Guarantees)
+	})
 	t.Run("a recovery fault that only hits a temporary file does not count", func(t *testing.T) {
 		for seed, want := range map[uint64]map[string]int{
-			2: {"torn-writes": 1, "unsynced-record": 0, "unsynced-rename": 1},
+			2: {"torn-writes": 1, "unsynced-record": 0, "unsynced-rename": 3},
 			4: {"torn-writes": 1, "torn-batch": 0},
 		} {
 			r := storeRun{servers: 3, seed: seed, steps: probeTornWrites}.on(t, withEnv("RENAME=1"))

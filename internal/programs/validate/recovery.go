@@ -68,9 +68,9 @@ func (c *tornWriteCheck) checkRecoveryFault(t tear) {
 	case unsyncedRecord:
 		for range unsyncedAttempts {
 			c.check(unsyncedRecord, c.killInEachSync)
-		}
-		for _, nth := range c.renameSyncs {
-			c.check(unsyncedRename, func() { c.runUnsyncedRound(nth, disk.LoseMetadata) })
+			for _, nth := range c.renameSyncs {
+				c.check(unsyncedRename, func() { c.killAfterRename(nth) })
+			}
 		}
 	}
 }

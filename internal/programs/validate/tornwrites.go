@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
@@ -52,6 +53,8 @@ type tornWriteCheck struct {
 	syncsPerWrite int
 	// hasGuessedLog means that no fsync looked like that of the log, so logSyncs has them all.
 	hasGuessedLog bool
+	// logShowsKeys means that a torn record has contained its key as it is, rather than compressed or encoded.
+	logShowsKeys bool
 	// renameSyncs are the fsyncs of a write at which a rename was not durable.
 	renameSyncs []int
 	// bytesPerWrite is the size of the change that stores a single medium value, or 0 if none has been torn yet.
@@ -167,6 +170,7 @@ func (c *tornWriteCheck) tearLog(t tear) {
 			return
 		}
 		c.expect(w.isTorn)
+		c.logShowsKeys = c.logShowsKeys || w.showsKey && !w.acknowledged
 		if c.valueSize(t) == c.mediumValueSize() {
 			c.bytesPerWrite = max(c.bytesPerWrite, w.tornBytes)
 		}
@@ -252,6 +256,7 @@ type tornWrite struct {
 	acknowledged bool
 	crashed      bool  // Every victim has reached its crash point.
 	isTorn       bool  // Every victim has lost part of a change that was large enough to contain the value.
+	showsKey     bool  // Every victim was about to sync data that contains the key.
 	tornBytes    int64 // the largest [servers.Loss.MaxUpdate] of those power losses
 }
 
@@ -266,7 +271,7 @@ func (c *tornWriteCheck) tearWrite(writable int, victims []int, nth int, t tear)
 		c.sim.CrashBeforeSave(server, nth)
 	}
 
-	w := tornWrite{crashed: true, isTorn: true}
+	w := tornWrite{crashed: true, isTorn: true, showsKey: true}
 	w.key, w.acknowledged = c.client.PutFreshKey(writable)
 	allCrashed := func() bool { return !slices.ContainsFunc(victims, c.sim.IsUp) }
 	c.sim.Until(c.cluster.Election/5, allCrashed) // Give up soon, because there may be no such fsync.
@@ -279,6 +284,7 @@ func (c *tornWriteCheck) tearWrite(writable int, victims []int, nth int, t tear)
 		s.SetTear(disk.NoTear)
 		w.crashed = w.crashed && s.Status().LostPowerAt >= began
 		w.isTorn = w.isTorn && slices.ContainsFunc(s.Status().Losses, hitsValue)
+		w.showsKey = w.showsKey && bytes.Contains(s.Machine.InterruptedSync(), []byte(w.key))
 		for _, l := range s.Status().Losses {
 			if hitsValue(l) {
 				w.tornBytes = max(w.tornBytes, l.MaxUpdate)

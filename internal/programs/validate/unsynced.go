@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -11,95 +12,148 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
-// unsyncedAttempts is how often a run checks [unsyncedRecord]. The bug stays hidden whenever the follower receives
-// another entry before it acknowledges the record, which happens to etcd in about half of the attempts.
+// unsyncedAttempts is how often a run checks [unsyncedRecord] and [unsyncedRename]. An attempt misses the bug if the
+// restarted follower syncs another entry before it acknowledges the record.
 const unsyncedAttempts = 3
 
-// killInEachSync runs an unsynced round for the fsync of the log, and for each later one that precedes the follower's
-// acknowledgement. Such an fsync may be that of a header which commits the record.
+// maxKillSyncs is how many fsyncs of a write are tried in turn. It leaves room for unrelated ones in between.
+const maxKillSyncs = 2 * maxSyncs
+
+// killInEachSync checks [unsyncedRecord] at each fsync from that of the log until the follower's acknowledgement. The
+// first ones may turn out to be unrelated, and a later one may be that of a header which commits the record.
 func (c *tornWriteCheck) killInEachSync() {
 	c.expect(!c.hasGuessedLog)
-	logSync := slices.Max(c.logSyncs)
-	hasMore := c.runUnsyncedRound(logSync, disk.LoseAllData)
-	for nth := logSync + 1; hasMore && nth <= c.syncsPerWrite; nth++ {
-		if !slices.Contains(c.renameSyncs, nth) {
-			hasMore = c.runUnsyncedRound(nth, disk.LoseAllData)
+
+	hasHitRecord := false
+	coveredAll := false
+	first := slices.Min(c.logSyncs)
+	for nth := first; nth <= maxKillSyncs && !coveredAll; nth++ {
+		followsLog := slices.Max(c.logSyncs) < nth && nth <= c.syncsPerWrite
+		if followsLog && slices.Contains(c.renameSyncs, nth) {
+			continue
 		}
+		w, ok := c.killDuringWrite(nth)
+		if !ok {
+			break
+		}
+		coveredAll = !w.hasWaited
+		if coveredAll && nth > first { // At the first fsync, such an early acknowledgement may be a bug of its own.
+			break
+		}
+
+		minLostBytes := c.minRecordBytes()
+		mayHitHeader := followsLog || hasHitRecord && !w.hitRecord
+		if mayHitHeader {
+			minLostBytes = 1
+		}
+		tookEffect := c.losePowerAfter(w, disk.LoseAllData, minLostBytes)
+		c.expect(tookEffect)
+
+		hasHitRecord = hasHitRecord || w.hitRecord
+		hasLostRecord := c.unsynced != nil && c.unsynced.key == w.key
+		if c.isComplete && (hasHitRecord || hasLostRecord) {
+			c.recordFault()
+		}
+		c.requireAtReaders(w.key)
 	}
+	c.expect(hasHitRecord && coveredAll)
 }
 
-// runUnsyncedRound kills a follower in the nth fsync of a write that needs its acknowledgement, and restarts it. The
-// follower must sync the record that it finds before it acknowledges it, because its power fails right afterwards.
-// The result reports whether the write had to wait for the restart.
-func (c *tornWriteCheck) runUnsyncedRound(nth int, outcome disk.Tear) (hasWaited bool) {
+// killAfterRename checks [unsyncedRename] at the nth fsync of a write.
+func (c *tornWriteCheck) killAfterRename(nth int) {
+	w, ok := c.killDuringWrite(nth)
+	c.expect(ok && w.hitRename)
+	if !ok {
+		return
+	}
+
+	tookEffect := c.losePowerAfter(w, disk.LoseMetadata, c.minRecordBytes())
+	c.expectFault(tookEffect)
+	c.requireAtReaders(w.key)
+}
+
+// A killedWrite is an acknowledged write during which a follower was to be killed and restarted.
+type killedWrite struct {
+	key        string
+	follower   int
+	returnedAt time.Duration
+	hasWaited  bool // The follower was killed, and the write only returned after its restart.
+	hitRecord  bool // The follower was about to sync the record of this write.
+	hitRename  bool // The follower had renamed a file during this write, and the rename was not durable.
+}
+
+// killDuringWrite kills a follower in the nth fsync of a write that needs its acknowledgement, and restarts it. It
+// returns as soon as the write does. ok is false if the cluster has not acknowledged such a write.
+func (c *tornWriteCheck) killDuringWrite(nth int) (w killedWrite, ok bool) {
 	if c.needsAllPeers || !c.quorums.canDependOnFollower() {
-		c.expect(false)
-		return false
+		return killedWrite{}, false
 	}
 	writable, ok := c.startWriters(unsyncedRecord)
-	c.expect(ok)
 	if !ok {
-		return false
+		return killedWrite{}, false
 	}
 
-	follower := c.quorums.shared[0]
-	machine := c.cluster.Servers[follower].Machine
+	w.follower = c.quorums.shared[0]
+	server := c.cluster.Servers[w.follower]
 	writer := c.connectWriter(writable, max(workload.DefaultTimeout, c.cluster.RecoveryTime()))
-	isLaterSync := outcome == disk.LoseAllData && nth > slices.Max(c.logSyncs)
-	minBytes := int64(1)
-	if !isLaterSync {
-		minBytes = max(1, int64(c.mediumValueSize()/2)) // The program may compress the value.
-	}
-	if outcome == disk.LoseMetadata { // The check only counts for a rename that this write makes.
-		c.expect(!machine.HasUnsyncedRename())
-	}
+	w.key = writer.NewFreshKey()
+	hadUnsyncedRename := server.Machine.HasUnsyncedRename()
 
-	var key string
-	var acknowledged bool
-	var returnedAt time.Duration
-	c.faults.KillAtSync(follower, nth)
+	c.faults.KillAtSync(w.follower, nth)
 	awaitWrite := c.sim.InBackground(func() {
-		key, acknowledged = writer.PutFreshKey(writable)
-		returnedAt = c.sim.Now()
+		_, ok = writer.DoAt(writable, writer.Make(checker.Put, w.key))
+		w.returnedAt = c.sim.Now()
 	})
-	wasKilled := c.sim.Until(c.cluster.Election/5, func() bool { return !c.sim.IsUp(follower) })
-	c.sim.RemoveCrashPoint(follower)
-	switch {
-	case outcome == disk.LoseMetadata:
-		c.expect(machine.HasUnsyncedRename())
-	case len(c.renameSyncs) > 0 && !isLaterSync: // The next process ignores a record in a temporary file.
-		c.expect(wasKilled && machine.MaxUnsyncedUpdate() >= minBytes)
+	wasKilled := c.sim.Until(c.cluster.Election/5, func() bool { return !c.sim.IsUp(w.follower) })
+	c.sim.RemoveCrashPoint(w.follower)
+	if wasKilled {
+		w.hitRecord = c.wasSyncingRecord(server, w.key)
+		w.hitRename = !hadUnsyncedRename && server.Machine.HasUnsyncedRename()
 	}
 	c.sim.Sleep(deliveryTime) // An acknowledgement by the killed process would be a different bug.
 
 	// The follower may soon store another entry, whose fsync would make the record durable before the power fails.
-	c.faults.SlowSyncs(follower, deliveryTime)
-	c.sim.Restart(follower)
+	c.faults.SlowSyncs(w.follower, deliveryTime)
+	c.sim.Restart(w.follower)
 	awaitWrite()
-	machine.SetSyncTime(0)
-	c.expect(acknowledged)
-	if !acknowledged {
+	server.Machine.SetSyncTime(0)
+
+	w.hasWaited = wasKilled && w.returnedAt > server.Status().StartedAt
+	return w, ok
+}
+
+// wasSyncingRecord reports whether a server has been killed at the fsync of the record for a key. If the log encodes
+// its keys, only the size of the data can tell.
+func (c *tornWriteCheck) wasSyncingRecord(server *servers.Server, key string) bool {
+	isTemporary := len(c.renameSyncs) > 0 && server.Machine.MaxUnsyncedUpdate() < c.minRecordBytes()
+	if isTemporary { // The next process ignores a file that has yet to be renamed.
 		return false
 	}
 
-	hasWaited = wasKilled && returnedAt > c.cluster.Servers[follower].Status().StartedAt
-	if isLaterSync && !hasWaited { // A record is acknowledged before this fsync, if it has one.
-		return false
+	data := server.Machine.InterruptedSync()
+	if c.logShowsKeys {
+		return bytes.Contains(data, []byte(key))
 	}
+	return int64(len(data)) >= c.minRecordBytes()
+}
 
-	c.losePower(follower, outcome)
-	status := c.cluster.Servers[follower].Status()
-	tookEffect := hasWaited && status.LostPowerAt >= returnedAt
-	c.expectFault(tookEffect)
+// minRecordBytes is the smallest plausible size of a record with a medium value, which the program may compress.
+func (c *tornWriteCheck) minRecordBytes() int64 { return max(1, int64(c.mediumValueSize()/2)) }
 
-	hitsRecord := func(l servers.Loss) bool { return l.At >= returnedAt && l.MaxInherited >= minBytes }
+// losePowerAfter cuts the power of the follower that has just acknowledged a write, and so must have synced it. If that
+// destroys at least minLostBytes which the killed process wrote, it records the write as an explanation for a failure.
+func (c *tornWriteCheck) losePowerAfter(w killedWrite, outcome disk.Tear, minLostBytes int64) (tookEffect bool) {
+	c.losePower(w.follower, outcome)
+	status := c.cluster.Servers[w.follower].Status()
+	tookEffect = w.hasWaited && status.LostPowerAt >= w.returnedAt
+
+	hitsRecord := func(l servers.Loss) bool { return l.At >= w.returnedAt && l.MaxInherited >= minLostBytes }
 	if tookEffect && slices.ContainsFunc(status.Losses, hitsRecord) {
 		c.unsynced = &unsyncedWrite{
-			key: key, follower: follower, restartedAt: status.StartedAt, lostAt: status.LostPowerAt,
+			key: w.key, follower: w.follower, restartedAt: status.StartedAt, lostAt: status.LostPowerAt,
 		}
 	}
-	c.requireAtReaders(key)
-	return hasWaited
+	return tookEffect
 }
 
 // An unsyncedWrite was acknowledged by a restarted follower, which then lost what its previous process had not synced.
