@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"path"
 	"path/filepath"
 	"strings"
@@ -34,7 +35,7 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
 	}
 
 	runs := []results.Run{shown.Run}
-	for r, err := range s.variations(ctx, seed, 1, s.regression.Variations) {
+	for r, err := range s.regressionVariations(ctx, seed) {
 		if err != nil {
 			return r, err
 		}
@@ -52,6 +53,36 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
 		shown.NotReached = cmp.Or(s.auditRegression(runs), s.regression.Failure.NotReachedBy(shown.Run))
 	}
 	return shown, nil
+}
+
+// regressionVariations is like [task.variations] for those of the task's regression. If an edit has made its faults
+// rarer, further variations make up for that, within a limit.
+func (s *task) regressionVariations(ctx context.Context, seed uint64) iter.Seq2[run, error] {
+	const maxFactor = 4
+	return func(yield func(run, error) bool) {
+		missing := s.regression.VariationsWithFault()
+		first, last := 1, s.regression.Variations
+		for first <= last && ctx.Err() == nil {
+			for r, err := range s.variations(ctx, seed, first, last) {
+				if !yield(r, err) || err != nil {
+					return
+				}
+				if missing > 0 && passesWithFault(s.regression.Failure, r.Run) {
+					missing--
+				}
+			}
+			first = last + 1
+			last = min(last+missing, maxFactor*s.regression.Variations)
+		}
+	}
+}
+
+// passesWithFault reports whether a run counts towards [saved.Counts.WithFault].
+func passesWithFault(f *saved.Failure, r results.Run) bool {
+	const isSame = false
+	var counts saved.Counts
+	countVariation(&counts, f, r, isSame)
+	return counts.WithFault > 0
 }
 
 // reachesTarget reports whether a run has reached the target state of the task's regression.
@@ -116,11 +147,22 @@ func relocateTasks(tasks []string, id string) (ids []string) {
 // auditRegression reports and returns why the saved run and its variations may miss their bug. It returns "" if they
 // test what once failed.
 func (s *task) auditRegression(runs []results.Run) string {
-	audit := s.newAudit(s.regression.Failure, runs[0])
-	for _, r := range runs[1:] {
+	f := s.regression.Failure
+	audit := s.newAudit(f, runs[0])
+	variations := runs[1:]
+	withFault := 0
+	for _, r := range variations {
 		audit.add(r)
+		if passesWithFault(f, r) {
+			withFault++
+		}
 	}
+
 	doubts := strings.Join(audit.result(), "; ")
+	if want := s.regression.VariationsWithFault(); doubts == "" && withFault < want {
+		doubts = fmt.Sprintf("its faults (%s) were tested in only %d of %d variations, and it needs %d",
+			strings.Join(f.Conditions.Checks, ", "), withFault, len(variations), want)
+	}
 	if doubts != "" {
 		note := fmt.Sprintf("%s may no longer detect its bug: %s. Save the failure again.", s.regression.Name, doubts)
 		s.reporter.Report(results.Line{Note: note}, "")

@@ -1,6 +1,8 @@
 package driver
 
 import (
+	"context"
+	"errors"
 	"os/exec"
 	"strings"
 	"sync"
@@ -52,4 +54,59 @@ func TestSavedFailureIsOnlyRepeated(t *testing.T) {
 	_, _, commands = driveRegression(t, &rules.Failure{Property: rules.NoPanic})
 	require.Len(t, commands, 3, "another failure is measured")
 	require.Contains(t, commands[1].Env[len(commands[1].Env)-1], search)
+}
+
+// answerWithFault makes successive worker processes send one run for each character of their string. In the runs marked
+// with x or ?, the fault behind the failure takes effect, but those with ? miss their target state.
+func answerWithFault(t *testing.T, s *task, r results.Run, f *saved.Failure, processes ...string) {
+	const fault = "torn-batch"
+	f.Conditions.Checks = []string{fault}
+	s.workers.Command = func(ctx context.Context, ids []string) (*exec.Cmd, error) {
+		if len(processes) == 0 {
+			return nil, errors.New("too many worker processes")
+		}
+		var runs []results.Run
+		for _, mark := range processes[0] {
+			r := r
+			if mark == '?' {
+				r.NotReached = "no leader"
+			}
+			r.Guarantees = map[string]int{fault: 0}
+			if mark != '.' {
+				r.Guarantees[fault] = 1
+			}
+			runs = append(runs, r)
+		}
+		processes = processes[1:]
+		return fakeWorker(ctx, ids, runs), nil
+	}
+	t.Cleanup(func() { require.Empty(t, processes, "too few worker processes") })
+}
+
+func TestRegressionNeedsItsFaultAsOftenAsBefore(t *testing.T) {
+	always := saved.Counts{Failed: 10, Passed: 10, WithFault: 10}
+	half := saved.Counts{Failed: 10, Passed: 5, Unchecked: 5}
+	for name, c := range map[string]struct {
+		before     saved.Counts
+		processes  []string // The first one repeats the saved run.
+		notReached string
+	}{
+		"it always takes effect": {always, []string{"x", "xxxx"}, ""},
+		"it was always rare":     {half, []string{"x", "x.x."}, ""},
+		"it has become rarer":    {always, []string{"x", "x.x.", ".x", "x"}, ""},
+		"a run proves nothing":   {half, []string{"x", "x?..", "x"}, ""},
+		"it has become too rare": {always, []string{"x", "x...", "...", "...", "...", "..."},
+			"its faults (torn-batch) were tested in only 1 of 16 variations, and it needs 4"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, r, f := savedTask(t)
+			f.Before = c.before
+			answerWithFault(t, s, r, f, c.processes...)
+			s.asRegression(&saved.Regression{Failure: f, Variations: 4})
+
+			shown, err := s.runRegression(t.Context(), f.Seed)
+			require.NoError(t, err)
+			require.Equal(t, c.notReached, shown.NotReached)
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,15 +44,20 @@ func savedTask(t *testing.T) (*task, results.Run, *saved.Failure) {
 func answerWith(s *task, runs ...results.Run) *[]*exec.Cmd {
 	var commands []*exec.Cmd
 	s.workers.Command = func(ctx context.Context, ids []string) (*exec.Cmd, error) {
-		answers := ""
-		for _, r := range runs {
-			answers += toJSON(worker.Answer{Run: r, Details: &worker.Details{}, Last: true}) + "\n"
-		}
-		command := exec.CommandContext(ctx, "sh", append([]string{"-c", `printf %s "$0" >&3`, answers}, ids...)...)
+		command := fakeWorker(ctx, ids, runs)
 		commands = append(commands, command)
 		return command, nil
 	}
 	return &commands
+}
+
+// fakeWorker returns a worker process that sends these runs.
+func fakeWorker(ctx context.Context, ids []string, runs []results.Run) *exec.Cmd {
+	answers := ""
+	for _, r := range runs {
+		answers += toJSON(worker.Answer{Run: r, Details: &worker.Details{}, Last: true}) + "\n"
+	}
+	return exec.CommandContext(ctx, "sh", append([]string{"-c", `printf %s "$0" >&3`, answers}, ids...)...)
 }
 
 func TestEditsThatHideABug(t *testing.T) {
@@ -292,8 +298,30 @@ func TestVariationOnlyCountsIfItsRecoveryFaultTakesEffect(t *testing.T) {
 		countVariation(&before, f, r, isSame)
 		countAfterEdit(&now, f, r, isSame)
 	}
-	require.Equal(t, saved.Counts{Passed: 3}, before)
-	require.Equal(t, saved.Counts{Passed: 1, Unchecked: 2}, now)
+	require.Equal(t, saved.Counts{Passed: 3, WithFault: 1}, before)
+	require.Equal(t, saved.Counts{Passed: 1, WithFault: 1, Unchecked: 2}, now)
+}
+
+func TestReplayOnlyWaitsForAMissingFaultIfItIsGivenTime(t *testing.T) {
+	marks := strings.Repeat(".", saved.MinVariations) + "x"
+	for limit, want := range map[time.Duration]saved.Counts{
+		0:         {Unchecked: saved.MinVariations},
+		time.Hour: {Unchecked: saved.MinVariations, Passed: 1, WithFault: 1},
+	} {
+		s, r, f := savedTask(t)
+		answerWithFault(t, s, r, f, marks)
+		o := saved.Outcome{Run: r, Before: f.Before}
+
+		err := s.confirm(t.Context(), f, &o, limit)
+		require.Equal(t, want, o.Now)
+		if limit == 0 {
+			require.NoError(t, err)
+			require.Equal(t, []string{"these faults no longer take effect in any run: torn-batch"}, o.Doubts)
+		} else {
+			require.ErrorContains(t, err, "did not run variation 22", "it asks for more than the worker has")
+			require.Empty(t, o.Doubts)
+		}
+	}
 }
 
 func TestReplayMustStillSendSnapshots(t *testing.T) {

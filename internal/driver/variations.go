@@ -67,6 +67,9 @@ func countVariation(counts *saved.Counts, f *saved.Failure, r results.Run, isSam
 		counts.Unchecked++
 	default:
 		counts.Passed++
+		if len(f.Conditions.Checks) > 0 && f.Conditions.HasChecks(r) {
+			counts.WithFault++
+		}
 	}
 }
 

@@ -25,6 +25,8 @@ type Counts struct {
 	Passed int `json:"passed"`
 	// Unchecked counts those that prove nothing: they missed their target state, were excused, or had no verdict.
 	Unchecked int `json:"unchecked,omitempty"`
+	// WithFault is the part of Passed that has completed all of [Conditions.Checks]. It is 0 if there are none.
+	WithFault int `json:"with_fault,omitempty"`
 }
 
 // Checked returns the number of variations with a verdict.
@@ -34,7 +36,7 @@ func (c Counts) Checked() int { return c.Failed + c.Other + c.Passed }
 func (c Counts) Total() int { return c.Checked() + c.Unchecked }
 
 func (c Counts) validate() error {
-	all := []int{c.Failed, c.Other, c.Passed, c.Unchecked}
+	all := []int{c.Failed, c.Other, c.Passed, c.Unchecked, c.WithFault}
 	if slices.Min(all) < 0 || slices.Max(all) > MaxVariations {
 		return fmt.Errorf("want from 0 to %d variations, got %+v", MaxVariations, c)
 	}

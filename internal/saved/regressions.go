@@ -44,6 +44,16 @@ type Regression struct {
 	Err error
 }
 
+// VariationsWithFault returns how many variations must pass although the faults of [Conditions.Checks] take effect.
+// Their share is the one that was measured with the failure.
+func (r *Regression) VariationsWithFault() int {
+	if r.Failure == nil || len(r.Failure.Conditions.Checks) == 0 {
+		return 0
+	}
+	before := r.Failure.Before
+	return r.Variations * (before.Failed + before.WithFault) / max(1, before.Total())
+}
+
 // notInName matches the characters of a file name that patterns or go test would treat specially.
 var notInName = regexp.MustCompile(`[^\pL\pN_.-]`)
 
