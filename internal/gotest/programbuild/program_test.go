@@ -213,6 +213,25 @@ func TestWholeProgram(t *testing.T) {
 		}
 		requireFailure(t, run(t, storeRun{bug: "exits-later", steps: kills}), rules.ServerError, "it is tired")
 	})
+	t.Run("status 127 suggests a missing program only if the server has never run", func(t *testing.T) {
+		r := run(t, storeRun{bug: "exits-with-127", steps: kills})
+		requireFailure(t, r, rules.ServerError, "status 127.*cannot find a program")
+
+		for _, restartOnExit := range []bool{false, true} {
+			r = run(t, storeRun{bug: "lock-file-with-127", restartOnExit: restartOnExit, steps: kills})
+			requireFailure(t, r, rules.Recovery, "status 127")
+			require.Empty(t, r.Failure.Causes)
+		}
+	})
+	t.Run("status 127 suggests a missing program after an upgrade", func(t *testing.T) {
+		upgradable := built
+		upgradable.UpgradeFrom = built.Main
+		r := storeRun{bug: "lock-file-with-127", steps: func(c *programs.Programs) {
+			c.Upgrade(0)
+			kills(c)
+		}}.on(t, upgradable)
+		requireFailure(t, r, rules.Recovery, "status 127.*cannot find a program")
+	})
 	t.Run("a power loss waits for a cue", func(t *testing.T) {
 		afterCue := func(c *programs.Programs) {
 			c.TrackTriggers()

@@ -18,7 +18,8 @@ func (c *Cluster) RaiseTimeoutAdvice() string {
 }
 
 // ExitFailure describes the unexpected exit of the named process. The lines are the end of its log, with their times.
-func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit) rules.Failure {
+// hasRun means that the same program has worked before, so it cannot be missing.
+func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit, hasRun bool) rules.Failure {
 	var f rules.Failure
 	firstLine, _, _ := strings.Cut(strings.TrimSpace(exit.Crash), "\n")
 	switch {
@@ -50,8 +51,8 @@ func (c *Cluster) ExitFailure(process string, lines []string, exit machine.Exit)
 			lastLine := strings.TrimSpace(lines[len(lines)-1])
 			_, f.Quote, _ = strings.Cut(lastLine, "  ") // Drop the time.
 		}
-		const commandNotFound = 127
-		if exit.Status == commandNotFound {
+		const commandNotFound = 127 // Other programs use this status too, such as escript for any exception.
+		if exit.Status == commandNotFound && !hasRun {
 			f.Causes = append(f.Causes, "a shell exits with 127 if it cannot find a program. "+
 				"A server does not inherit your whole PATH, so give a full path, or set PATH in its environment")
 		}

@@ -58,6 +58,9 @@ type Status struct {
 	mayExit          bool // The server may not be a member, so an exit is not a failure.
 	restartedOnExit  bool // see Stats
 
+	// firstStartedAt is the first start since the latest upgrade or wipe, either of which can change the command.
+	firstStartedAt time.Duration
+
 	// These fields describe the latest process, and are reset at each start.
 	gotSIGTERM bool
 	tear       disk.Tear // see SetTear
@@ -83,6 +86,9 @@ type Corruption struct {
 
 // IsCorrupt reports whether the server may have a corrupt file.
 func (s Status) IsCorrupt() bool { return len(s.Corruptions) > 0 }
+
+// hasRun reports whether the server has answered a client with its current command.
+func (s Status) hasRun() bool { return s.firstStartedAt > 0 && s.AnsweredAt >= s.firstStartedAt }
 
 // SetCorruptions sets [Status.Corruptions].
 func (s *Server) SetCorruptions(corruptions []Corruption) {
@@ -122,6 +128,7 @@ func (s *Server) Upgrade() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.isOld = false
+	s.status.firstStartedAt = 0
 }
 
 // BeginAdminOperation records that an admin operation is in progress, so that a crash counts as its interruption.

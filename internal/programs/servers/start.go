@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"runtime/debug"
@@ -57,6 +58,7 @@ func (s *Server) recordStart(command machine.Command, now time.Duration) {
 	}
 	s.status.Args = command.Args[1:]
 	s.status.StartedAt = now
+	s.status.firstStartedAt = cmp.Or(s.status.firstStartedAt, now)
 	s.status.gotSIGTERM = false
 	s.status.tear = disk.NoTear
 	s.status.keepsPower = false
@@ -203,6 +205,7 @@ func (c *Cluster) wipe(s *Server) {
 	s.status.isJoining = true
 	s.status.mayExit = true
 	s.status.isOld = false
+	s.status.firstStartedAt = 0
 	s.status.QuickExits = 0
 	s.recovery = Recovery{}
 }

@@ -210,7 +210,8 @@ func (p *Process) exitFailure(exit machine.Exit) rules.Failure {
 
 	// ExitFailure classifies the exit as if it were a server's: ServerError stands for an exit without a crash. A
 	// failure without a verdict, such as a resource limit, applies to the client process as it is.
-	f := p.cluster.ExitFailure(processName, p.lastLines(), exit)
+	const hasRun = true // The client process is a copy of the running test or command.
+	f := p.cluster.ExitFailure(processName, p.lastLines(), exit, hasRun)
 	if f.Property.Class() == rules.NoVerdict {
 		return f
 	}

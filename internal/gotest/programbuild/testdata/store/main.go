@@ -24,6 +24,12 @@ func main() {
 		check(os.WriteFile("marker", []byte("version 1"), 0o666)) // at each start, so each power loss can damage it
 	case "lock-file":
 		check(os.Mkdir("lock", 0o777))
+	case "exits-with-127":
+		os.Exit(127)
+	case "lock-file-with-127":
+		if os.Mkdir("lock", 0o777) != nil {
+			os.Exit(127)
+		}
 	case "race":
 		go countTicks()
 		go countTicks()
