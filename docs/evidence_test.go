@@ -98,6 +98,7 @@ var findings = map[string][]finding{
 	"ra": {
 		{words: "ra new-leader.json", property: "Linearizability", anomaly: checker.StaleRead},
 		{words: "forgotten.sh", pattern: `name_not_registered`},
+		{words: "ra query-index.json", property: "Service Liveness", pattern: `get: .*deadline exceeded`},
 		{words: "ra repair.sh", pattern: `syncs of the repaired file: 0\n.*not_a_dets_file.*meta\.dets`},
 	},
 	"old-etcd": {
