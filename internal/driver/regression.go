@@ -58,7 +58,7 @@ func (s *task) runRegression(ctx context.Context, seed uint64) (run, error) {
 // regressionVariations is like [task.variations] for those of the task's regression. If an edit has made its faults
 // rarer, further variations make up for that, within a limit.
 func (s *task) regressionVariations(ctx context.Context, seed uint64) iter.Seq2[run, error] {
-	const maxFactor = 4
+	const maxFactor = 10
 	return func(yield func(run, error) bool) {
 		missing := s.regression.VariationsWithFault()
 		first, last := 1, s.regression.Variations

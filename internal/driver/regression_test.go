@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -95,8 +96,8 @@ func TestRegressionNeedsItsFaultAsOftenAsBefore(t *testing.T) {
 		"it was always rare":     {half, []string{"x", "x.x."}, ""},
 		"it has become rarer":    {always, []string{"x", "x.x.", ".x", "x"}, ""},
 		"a run proves nothing":   {half, []string{"x", "x?..", "x"}, ""},
-		"it has become too rare": {always, []string{"x", "x...", "...", "...", "...", "..."},
-			"its faults (torn-batch) were tested in only 1 of 16 variations, and it needs 4"},
+		"it has become too rare": {always, append([]string{"x", "x..."}, slices.Repeat([]string{"..."}, 12)...),
+			"its faults (torn-batch) were tested in only 1 of 40 variations, and it needs 4"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, r, f := savedTask(t)
