@@ -269,6 +269,17 @@ func (d *Disk) MaxUnsyncedUpdate() (maxBytes int64) {
 	return maxBytes
 }
 
+// Contains reports whether a process could read a text in any file. The text must not be longer than [PageSize], or
+// include a zero byte.
+func (d *Disk) Contains(text string) bool {
+	for _, f := range d.All() {
+		if f.cached.contains([]byte(text)) {
+			return true
+		}
+	}
+	return false
+}
+
 // SyncAll records a sync of the whole file system, as by syncfs.
 func (d *Disk) SyncAll() {
 	d.commitJournal(d.position())

@@ -200,6 +200,18 @@ func TestMaxUnsyncedUpdate(t *testing.T) {
 	require.Zero(t, d.MaxUnsyncedUpdate())
 }
 
+func TestContains(t *testing.T) {
+	for _, offset := range []int64{0, PageSize - 1, 3 * PageSize} {
+		d := New()
+		f := create(t, d, "log")
+		f.Write(offset, []byte("key"), nil)
+		require.True(t, d.Contains("key"), offset)
+
+		f.Resize(f.Size()-1, nil)
+		require.False(t, d.Contains("key"), offset)
+	}
+}
+
 func TestTearWritesSkipsPadding(t *testing.T) {
 	zeros := strings.Repeat("\x00", sectorSize)
 	for name, c := range map[string]struct {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"path"
+	"slices"
 	"time"
 )
 
@@ -67,6 +68,18 @@ func (c content) has(at int64, data []byte) bool {
 		return bytes.Count(data, []byte{0}) == len(data)
 	}
 	return bytes.HasPrefix(page[at%PageSize:], data)
+}
+
+// contains reports whether some text occurs anywhere. It must not be longer than a page, or include a zero byte.
+func (c content) contains(text []byte) bool {
+	for number, page := range c {
+		next := c[number+1]
+		boundary := slices.Concat(page[PageSize-len(text):], next[:min(len(text), len(next))])
+		if bytes.Contains(page, text) || bytes.Contains(boundary, text) {
+			return true
+		}
+	}
+	return false
 }
 
 // cut clears the content after an offset.

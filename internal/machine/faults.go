@@ -67,6 +67,12 @@ func (m *Machine) MaxUnsyncedUpdate() int64 {
 	return m.files.disk.MaxUnsyncedUpdate()
 }
 
+// DiskContains returns [disk.Disk.Contains] for the machine's disk. The machine must not have a running process.
+func (m *Machine) DiskContains(text string) bool {
+	defer m.lock()()
+	return m.files.disk.Contains(text)
+}
+
 // DurableSizes returns the [disk.File.DurableSize] of each file, by path.
 func (m *Machine) DurableSizes() map[string]int64 {
 	defer m.lock()()

@@ -26,8 +26,7 @@ func (c *tornWriteCheck) killInEachSync() {
 
 	hasHitRecord := false
 	coveredAll := false
-	first := slices.Min(c.logSyncs)
-	for nth := first; nth <= maxKillSyncs && !coveredAll; nth++ {
+	for nth := slices.Min(c.logSyncs); nth <= maxKillSyncs && !coveredAll; nth++ {
 		followsLog := slices.Max(c.logSyncs) < nth && nth <= c.syncsPerWrite
 		if followsLog && slices.Contains(c.renameSyncs, nth) {
 			continue
@@ -37,7 +36,7 @@ func (c *tornWriteCheck) killInEachSync() {
 			break
 		}
 		coveredAll = !w.hasWaited
-		if coveredAll && nth > first { // At the first fsync, such an early acknowledgement may be a bug of its own.
+		if coveredAll && hasHitRecord { // Otherwise the follower may have acknowledged a record before its fsync.
 			break
 		}
 
@@ -78,6 +77,7 @@ type killedWrite struct {
 	follower   int
 	returnedAt time.Duration
 	hasWaited  bool // The follower was killed, and the write only returned after its restart.
+	hadRecord  bool // The follower had written the record, whether or not it was durable.
 	hitRecord  bool // The follower was about to sync the record of this write.
 	hitRename  bool // The follower had renamed a file during this write, and the rename was not durable.
 }
@@ -107,6 +107,7 @@ func (c *tornWriteCheck) killDuringWrite(nth int) (w killedWrite, ok bool) {
 	wasKilled := c.sim.Until(c.cluster.Election/5, func() bool { return !c.sim.IsUp(w.follower) })
 	c.sim.RemoveCrashPoint(w.follower)
 	if wasKilled {
+		w.hadRecord = c.hasWrittenRecord(server, w.key, nth)
 		w.hitRecord = c.wasSyncingRecord(server, w.key)
 		w.hitRename = !hadUnsyncedRename && server.Machine.HasUnsyncedRename()
 	}
@@ -120,6 +121,15 @@ func (c *tornWriteCheck) killDuringWrite(nth int) (w killedWrite, ok bool) {
 
 	w.hasWaited = wasKilled && w.returnedAt > server.Status().StartedAt
 	return w, ok
+}
+
+// hasWrittenRecord reports whether a server that has been killed at the nth fsync of a write has the record for its
+// key. If the log encodes its keys, that is assumed for the fsyncs at which the torn writes had a record.
+func (c *tornWriteCheck) hasWrittenRecord(server *servers.Server, key string, nth int) bool {
+	if c.logShowsKeys {
+		return server.Machine.DiskContains(key)
+	}
+	return slices.Max(c.logSyncs) <= nth && nth <= c.syncsPerWrite
 }
 
 // wasSyncingRecord reports whether a server has been killed at the fsync of the record for a key. If the log encodes
@@ -148,7 +158,7 @@ func (c *tornWriteCheck) losePowerAfter(w killedWrite, outcome disk.Tear, minLos
 	tookEffect = w.hasWaited && status.LostPowerAt >= w.returnedAt
 
 	hitsRecord := func(l servers.Loss) bool { return l.At >= w.returnedAt && l.MaxInherited >= minLostBytes }
-	if tookEffect && slices.ContainsFunc(status.Losses, hitsRecord) {
+	if tookEffect && w.hadRecord && slices.ContainsFunc(status.Losses, hitsRecord) {
 		c.unsynced = &unsyncedWrite{
 			key: w.key, follower: w.follower, restartedAt: status.StartedAt, lostAt: status.LostPowerAt,
 		}
