@@ -77,7 +77,7 @@ type killedWrite struct {
 	follower   int
 	returnedAt time.Duration
 	hasWaited  bool // The follower was killed, and the write only returned after its restart.
-	hadRecord  bool // The follower had written the record, whether or not it was durable.
+	hadRecord  bool // see [tornWriteCheck.hasWrittenRecord]
 	hitRecord  bool // The follower was about to sync the record of this write.
 	hitRename  bool // The follower had renamed a file during this write, and the rename was not durable.
 }
@@ -124,7 +124,8 @@ func (c *tornWriteCheck) killDuringWrite(nth int) (w killedWrite, ok bool) {
 }
 
 // hasWrittenRecord reports whether a server that has been killed at the nth fsync of a write has the record for its
-// key. If the log encodes its keys, that is assumed for the fsyncs at which the torn writes had a record.
+// key. If the log encodes its keys, that is only assumed from the last fsync that may be the log's through the last
+// one of a typical write, because a wrong guess would let a known issue excuse another bug.
 func (c *tornWriteCheck) hasWrittenRecord(server *servers.Server, key string, nth int) bool {
 	if c.logShowsKeys {
 		return server.Machine.DiskContains(key)
