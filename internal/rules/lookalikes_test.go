@@ -82,6 +82,35 @@ func TestFollowerMustHaveTakenSuccessorsLog(t *testing.T) {
 	assert.False(t, holds(1, forward(yes(1))), "the sender has not heard from its successor")
 }
 
+func TestDelayMustEndDuringTheRead(t *testing.T) {
+	// A quorum replies to the deposed replica 0 before the read, and one of its goroutines is delayed from then on.
+	holds := func(fact raftiface.FactKind, resumesAfterRead time.Duration) bool {
+		s := elected()
+		s.at += time.Second
+		s.add(trace.Shown, 0, -1, nil).Leader = true
+		delayedAt := s.at
+		s.request(0, 3, bareHeartbeat(1), yes(1))
+		s.request(0, 4, bareHeartbeat(1), yes(1))
+
+		s.elect(1, 2, entry(1, 1), 2, 3)
+		s.request(1, 2, bareHeartbeat(2), yes(2))
+		s.acceptCommand(1, entry(1, 2))
+		s.command(trace.Applied, 1, describeEntry(entry(1, 2)), entry(1, 2))
+
+		begin := s.at + 1
+		s.at += 2
+		s.add(trace.Read, 0, -1, nil).Since = begin
+		delay := Delay{Replica: 0, Since: delayedAt, Until: s.at + resumesAfterRead}
+		r := s.failing(ReadIndex)
+		r.Delays = []Delay{delay}
+		return hasFact(r, fact)
+	}
+	for _, fact := range []raftiface.FactKind{raftiface.FactCountsEarlierReplies, raftiface.FactUnconfirmedRead} {
+		assert.True(t, holds(fact, 0), fact)
+		assert.False(t, holds(fact, time.Millisecond), "%s: the read has not waited for the goroutine", fact)
+	}
+}
+
 func TestNonVotersMustBeKnownToTheReader(t *testing.T) {
 	holds := func(asked int, isRefused bool) bool {
 		s := elected()

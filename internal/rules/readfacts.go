@@ -122,10 +122,11 @@ func (v *failureTrace) mayKnow(leader, term int, members raftiface.Membership) b
 
 // confirmationsOf returns the requests of a term whose positive replies a leader may have counted for a read.
 func (v *failureTrace) confirmationsOf(read trace.Event, term int) []*exchange {
-	// A goroutine that is delayed when the read begins may hold a reply that arrived before.
+	// A goroutine that is delayed when the read begins may hold a reply that arrived before. It can only have
+	// confirmed the read if it resumed in time.
 	since := read.Since
 	for _, d := range slices.Backward(v.Delays) {
-		if d.Replica == read.From && d.Since < since && since <= d.Until {
+		if d.Replica == read.From && d.Since < since && since <= d.Until && d.Until <= read.At {
 			since = d.Since
 		}
 	}
@@ -168,7 +169,10 @@ func (v *failureTrace) reliedOnLease(read trace.Event) bool {
 		return isReplication(&x.Message) && x.Term > term && x.begin < read.Since &&
 			!v.wasDelayed(x.to, x.begin, read.At)
 	})
-	hasWaited := read.At > read.Since && !v.wasDelayed(read.From, read.Since, read.At)
+	endsDuringRead := func(d Delay) bool {
+		return (d.Replica == read.From || d.Replica < 0) && read.Since <= d.Until && d.Until <= read.At
+	}
+	hasWaited := read.At > read.Since && !slices.ContainsFunc(v.Delays, endsDuringRead)
 	return !knowsSuccessor && !hasWaited && v.isWithinLease(read)
 }
 
