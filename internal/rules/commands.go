@@ -76,7 +76,8 @@ func (s *safetyChecker) recordStart(e trace.Event) {
 // checkAccepted checks a command that a leader accepted.
 func (s *safetyChecker) checkAccepted(r *instance, call startCall, e trace.Event) {
 	s.checkTerm(r, call.term, e)
-	s.recordState(r, e)
+	s.checkLeader(r, e)
+	r.recordTerm(e)
 
 	id := Entry{Index: e.Index, Term: e.Term}
 	first, ok := s.accepted[id]

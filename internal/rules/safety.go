@@ -202,8 +202,9 @@ func (s *safetyChecker) halt(r *instance, e trace.Event) {
 }
 
 // checkState checks a result of GetState. The state was read at an unknown time during the call, so it is compared only
-// with events from before the call.
-func (s *safetyChecker) checkState(r *instance, e trace.Event) {
+// with events from before the call, and with calls that begin after its return.
+func (s *safetyChecker) checkState(r *instance, returned trace.Event) {
+	e := returned
 	e.At = e.Since
 	before := r.term
 	position := r.position
@@ -217,32 +218,36 @@ func (s *safetyChecker) checkState(r *instance, e trace.Event) {
 		s.checkTerm(r, before, e)
 	}
 
-	s.recordState(r, e)
+	s.checkLeader(r, e)
+	r.recordTerm(returned)
 	if position.At < e.At {
 		s.recordCommitment(r, position, e)
 	}
 }
 
-// recordState records a replica's term. If the replica claims to be leader, it checks that no other replica has led
-// that term (§5.2), and no earlier instance either, because a replica restarts as follower and each election has a new
-// term.
-func (s *safetyChecker) recordState(r *instance, e trace.Event) {
-	if e.Leader {
-		first, ok := s.leaders[e.Term]
-		switch {
-		case !ok:
-			s.leaders[e.Term] = e
-		case first.From != e.From:
-			s.report(ElectionSafety, e.At, factOf(first), factOf(e))
-		case first.At < r.start && !s.mayBeSoleVoter:
-			s.report(FollowerAtStart, e.At, factOf(first), factOf(e, ", after a restart"))
-		}
+// checkLeader checks an event in which a replica may claim to be leader. No other replica may have led that term
+// (§5.2), and no earlier instance either, because a replica restarts as follower and each election has a new term.
+func (s *safetyChecker) checkLeader(r *instance, e trace.Event) {
+	if !e.Leader {
+		return
 	}
+	first, ok := s.leaders[e.Term]
+	switch {
+	case !ok:
+		s.leaders[e.Term] = e
+	case first.From != e.From:
+		s.report(ElectionSafety, e.At, factOf(first), factOf(e))
+	case first.At < r.start && !s.mayBeSoleVoter:
+		s.report(FollowerAtStart, e.At, factOf(first), factOf(e, ", after a restart"))
+	}
+}
 
+// recordTerm records that the replica has reached the term of an event by the time of that event.
+func (r *instance) recordTerm(e trace.Event) {
 	switch {
 	case e.Term == r.term.Term:
 		r.term.Leader = r.term.Leader || e.Leader
-	case e.Term > r.term.Term && e.At >= r.term.At:
+	case e.Term > r.term.Term:
 		if e.At > r.term.At {
 			r.earlierTerm = r.term
 		}

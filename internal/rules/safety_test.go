@@ -52,7 +52,11 @@ func (r run) accept(at, replica int, command string, index, term int) {
 }
 
 func (r run) see(at, replica, term int, leader bool) {
-	r.event(at, trace.Shown, replica, trace.Event{Term: term, Leader: leader, Since: ms(at)})
+	r.seeSlowly(at, at, replica, term, leader)
+}
+
+func (r run) seeSlowly(calledAt, returnedAt, replica, term int, leader bool) {
+	r.event(returnedAt, trace.Shown, replica, trace.Event{Term: term, Leader: leader, Since: ms(calledAt)})
 }
 
 func (r run) apply(at, replica, index int, command string) {
@@ -173,6 +177,21 @@ func TestSafety(t *testing.T) {
 		{"the term decreases", TermMonotonicity, func(r run) {
 			r.see(1, 0, 3, false)
 			r.see(2, 0, 2, false)
+		}},
+		{"the first of two overlapping calls has the later term", "", func(r run) {
+			r.seeSlowly(1, 3, 0, 3, false)
+			r.seeSlowly(2, 4, 0, 2, false)
+		}},
+		{"the term decreases after overlapping calls", TermMonotonicity, func(r run) {
+			r.see(2, 0, 2, false)
+			r.seeSlowly(1, 3, 0, 3, false)
+			r.see(4, 0, 2, false)
+		}},
+		{"a slow call returns a term of the instant of the crash", "", func(r run) {
+			r.seeSlowly(1, 2, 0, 4, false)
+			r.crash(2, 0)
+			r.restart(3, 0, 0)
+			r.see(4, 0, 3, false)
 		}},
 		{"Start returns an earlier term", TermMonotonicity, func(r run) {
 			r.see(1, 0, 3, false)
