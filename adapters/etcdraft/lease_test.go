@@ -19,7 +19,7 @@ import (
 func readsAtOldLeader(sc scenario.Scenario) bool {
 	return slices.Contains([]string{
 		"OldSide", "PausedLeader", "LateAnswers", "EarlierAnswers", "FormerLeader", "AnswersAfterPause", "OneWay",
-		"Handover", "LateHandover", "ForgetfulVoters", "LearnersConfirm", "NewVotersConfirm",
+		"Handover", "IsolatedHandover", "LateHandover", "ForgetfulVoters", "LearnersConfirm", "NewVotersConfirm",
 	}, sc.Name)
 }
 

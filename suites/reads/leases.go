@@ -21,19 +21,51 @@ func handover(c *cluster.Cluster) {
 	w := startReadersAt(c, 6)
 	reached := false
 	for range 9 {
-		c.CommitWithin(timeout, c.Size())
-		old := c.CheckOneLeader()
-		next := c.NextAfter(old, 1+c.Rand.IntN(2))
-		delayTo(c, old, slowReplies(c))
-		w.readFrom(old)
-		c.Sleep(c.Scaled(400 * time.Millisecond))
-		c.Transfer(old, next)
+		_, next := beginHandover(c, w)
 		if writeAt(c, w, next, c.Scaled(time.Second)) {
 			reached = true
 		}
 	}
 	w.stop()
 	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
+}
+
+// isolatedHandover is like handover, but nothing reaches the old leader while its successor writes. A stale read then
+// cannot come from a late reply, so a known issue of that kind does not hide a leader that waits for no reply at all.
+func isolatedHandover(c *cluster.Cluster) {
+	w := startReadersAt(c, 3)
+	reached := false
+	for range 6 {
+		old, next := beginHandover(c, w)
+		isElected := c.Until(c.Scaled(time.Second), func() bool { return c.IsLeader(next) })
+		for _, other := range c.Others(old) {
+			c.CutLink(other, old)
+		}
+		c.Sleep(c.Scaled(30 * time.Millisecond)) // The old leader handles the replies that it has already received.
+
+		if isElected && w.putManyTo(next, keys) {
+			w.readOnce(old)
+			c.Sleep(c.Heartbeat())
+			reached = true
+		}
+		w.pauseReaders()
+		c.SetNetwork(labrpc.Reliable)
+		c.Heal()
+	}
+	w.stop()
+	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
+}
+
+// beginHandover slows down the messages to the leader, has clients read from it, and asks it to transfer leadership.
+func beginHandover(c *cluster.Cluster, w *workload) (old, next int) {
+	c.CommitWithin(timeout, c.Size())
+	old = c.CheckOneLeader()
+	next = c.NextAfter(old, 1+c.Rand.IntN(2))
+	delayTo(c, old, slowReplies(c))
+	w.readFrom(old)
+	c.Sleep(c.Scaled(400 * time.Millisecond))
+	c.Transfer(old, next)
+	return old, next
 }
 
 // lateHandover delays the TimeoutNow request of a transfer until the leader has given up

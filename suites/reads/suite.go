@@ -129,6 +129,15 @@ var Suite = scenario.Suite{
 			Run:      handover,
 		},
 		{
+			Name: "IsolatedHandover",
+			Claim: "A leader that has transferred its leadership does not return stale values, even if it " +
+				"receives no more messages.",
+			Paper:    "thesis §6.4, §3.10",
+			Replicas: 3,
+			Needs:    transfers,
+			Run:      isolatedHandover,
+		},
+		{
 			Name: "LateHandover",
 			Claim: "A leader gives up on a transfer, but the target is later elected anyway. The old leader does " +
 				"not return stale values.",

@@ -41,7 +41,8 @@ var hashicorpBugs = []bug{
 		"TestRaft/persistence/Persist1",
 	},
 	{
-		"leader confirms reads alone", "raft.go", "v.quorumSize == 1", "v.quorumSize >= 1", "TestRaft/reads/Handover",
+		"leader confirms reads alone", "raft.go", "v.quorumSize == 1", "v.quorumSize >= 1",
+		"TestRaft/reads/(Isolated)?Handover",
 	},
 	{
 		"installed snapshot is forgotten", "raft.go", "r.setLastSnapshot(req.LastLogIndex, req.LastLogTerm)", "",
