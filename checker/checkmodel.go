@@ -130,7 +130,8 @@ func historyUntil(history []porcupine.Operation, until int64) (prefix []porcupin
 	return prefix
 }
 
-// searchModel decides a history, first with growing windows and then without. The result has no Prefix.
+// searchModel decides a history, first with growing windows and then without. If that takes too many steps, it tries
+// short streaks. The result has no Prefix.
 func searchModel(m porcupine.Model, history []porcupine.Operation) ModelResult {
 	done := len(completed(history))
 	hasUnknown := done < len(history)
@@ -143,7 +144,26 @@ func searchModel(m porcupine.Model, history []porcupine.Operation) ModelResult {
 			break
 		}
 	}
-	return searchOnce(m, history, pruner{classOf: classifyEqualInputs()})
+
+	result := searchOnce(m, history, pruner{classOf: classifyEqualInputs()})
+	if result.Verdict == Undecided && result.Panic == nil {
+		return searchShortStreaks(m, history, len(history)-done)
+	}
+	return result
+}
+
+// searchShortStreaks looks for a linearization in which only a few unknown operations take effect in a row. Windows do
+// not help if an outage leaves many of them at once, or if one takes effect very late. Even then, a few usually explain
+// the next result, because the others were lost or overwritten. The verdict is Ok or Undecided.
+func searchShortStreaks(m porcupine.Model, history []porcupine.Operation, unknown int) ModelResult {
+	const longestStreak = 4 // Each further operation multiplies the steps by the number of candidates.
+	for streak := 1; streak <= longestStreak && streak < unknown; streak++ {
+		result := searchOnce(m, history, pruner{classOf: classifyEqualInputs(), maxStreak: streak})
+		if result.Verdict != Illegal {
+			return result
+		}
+	}
+	return ModelResult{Verdict: Undecided}
 }
 
 // A wrapper restricts where Porcupine may place the operations with an unknown outcome.

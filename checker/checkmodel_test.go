@@ -54,6 +54,21 @@ func TestCheckModelWithManyUnknownOutcomes(t *testing.T) {
 	require.Equal(t, Empty, CheckModel(counterModel(), equal[1:]).Verdict)
 }
 
+func TestCheckModelAfterAnOutage(t *testing.T) {
+	// Thirty additions time out at once. Each adds another bit, so the sum tells which of them have taken effect.
+	endingWith := func(sum int) (history []porcupine.Operation) {
+		for bit := range 30 {
+			history = append(history, porcupine.Operation{Input: 1 << bit, Call: int64(bit)})
+		}
+		return append(history, porcupine.Operation{Input: 0, Output: sum, Call: 100, Return: 101})
+	}
+	require.Equal(t, Ok, CheckModel(counterModel(), endingWith(0b1010_0000)).Verdict)
+
+	history := endingWith(0b1_1111_0000)
+	normalizeTimes(history)
+	require.Equal(t, Undecided, searchShortStreaks(counterModel(), history, 30).Verdict, "it needs a longer streak")
+}
+
 func TestCheckModelChecksEachPartition(t *testing.T) {
 	m := counterModel()
 	m.Partition = func(history []porcupine.Operation) [][]porcupine.Operation {

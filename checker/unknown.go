@@ -27,6 +27,9 @@ type pruner struct {
 	// overwrites reports whether an operation's output and next state are independent of the current state. It is nil
 	// if that is not known for any operation.
 	overwrites func(input any) bool
+	// maxStreak is how many unknown operations may take effect in a row, or 0 for any number. Unlike the two rules, a
+	// limit can reject a linearizable history, so only the verdict Ok carries over.
+	maxStreak int
 }
 
 // noClass is the class of an operation to which rule 2 does not apply.
@@ -50,6 +53,8 @@ type prunedState struct {
 	applied []int
 	// mustBeObserved means that the latest operation was unknown, so the next one must not overwrite the state.
 	mustBeObserved bool
+	// streak counts the unknown operations since the latest completed one. It stays 0 without [pruner.maxStreak].
+	streak int
 }
 
 // wrap returns the model and the history to give to Porcupine. An operation with an unknown outcome has a nil Output,
@@ -69,7 +74,7 @@ func (p pruner) wrap(m porcupine.Model, history []porcupine.Operation) (porcupin
 				return a == b
 			}
 			x, y := a.(*prunedState), b.(*prunedState)
-			return x.mustBeObserved == y.mustBeObserved && m.Equal(x.state, y.state)
+			return x.mustBeObserved == y.mustBeObserved && x.streak == y.streak && m.Equal(x.state, y.state)
 		},
 	}
 	if m.Hash != nil {
@@ -101,7 +106,7 @@ func (p pruner) wrapHistory(history []porcupine.Operation) (wrapped []porcupine.
 	return append(wrapped, porcupine.Operation{Input: endOfResults{}, Call: never, Return: never}), classes
 }
 
-// step applies an operation, if both the model and the two rules allow it.
+// step applies an operation, if the model, the two rules and maxStreak allow it.
 func (p pruner) step(m *porcupine.Model, s *prunedState, input, output any) (bool, *prunedState) {
 	unknown, isUnknown := input.(unknownInput)
 	if isUnknown {
@@ -112,6 +117,10 @@ func (p pruner) step(m *porcupine.Model, s *prunedState, input, output any) (boo
 	}
 	hasClass := isUnknown && unknown.class != noClass
 	if hasClass && unknown.rank != s.applied[unknown.class] { // rule 2
+		return false, s
+	}
+	extendsStreak := isUnknown && p.maxStreak > 0
+	if extendsStreak && s.streak == p.maxStreak {
 		return false, s
 	}
 
@@ -127,6 +136,9 @@ func (p pruner) step(m *porcupine.Model, s *prunedState, input, output any) (boo
 	if hasClass {
 		next.applied = slices.Clone(s.applied)
 		next.applied[unknown.class]++
+	}
+	if extendsStreak {
+		next.streak = s.streak + 1
 	}
 	return true, next
 }

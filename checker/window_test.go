@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWindowsAcceptOnlyLinearizableHistories(t *testing.T) {
+func TestWindowsAndStreaksAcceptOnlyLinearizableHistories(t *testing.T) {
 	tooNarrow := 0
 	for seed := range uint64(2000) {
 		g := generator{Rand: rand.New(rand.NewPCG(seed, 0)), keys: 1, values: 3, concurrent: 2, unknown: 0.3}
@@ -21,6 +21,9 @@ func TestWindowsAcceptOnlyLinearizableHistories(t *testing.T) {
 		normalizeTimes(history)
 		accepts := func(w window) bool { return searchOnce(model(), history, w).Verdict == Ok }
 		require.Equal(t, isLinearizable, accepts(window(len(history))), "seed %d", seed)
+		if searchOnce(model(), history, pruner{classOf: classifyEqualInputs(), maxStreak: 1}).Verdict == Ok {
+			require.True(t, isLinearizable, "seed %d", seed)
+		}
 		if accepts(0) {
 			require.True(t, isLinearizable, "seed %d", seed)
 		} else if isLinearizable {
