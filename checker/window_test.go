@@ -2,6 +2,7 @@ package checker
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/anishathalye/porcupine"
@@ -46,7 +47,11 @@ func lostAdditions(n, readsEach int) (history []porcupine.Operation) {
 }
 
 func TestWindowsDecideManyDistinctUnknownOutcomes(t *testing.T) {
+	// Five additions take effect in a row at the end, which is too many for [searchShortStreaks].
 	history := lostAdditions(60, 5)
+	end := int64(len(history))
+	history = append(history, slices.Repeat([]porcupine.Operation{{Input: 1000, Call: end}}, 5)...)
+	history = append(history, porcupine.Operation{Input: 0, Output: 5000, Call: end + 1, Return: end + 1})
 	require.Equal(t, Ok, CheckModel(counterModel(), history).Verdict)
 
 	normalizeTimes(history)

@@ -30,8 +30,8 @@ func handover(c *cluster.Cluster) {
 	c.Require(reached, "the new leader never acknowledged a write while clients read from the old one")
 }
 
-// isolatedHandover is like handover, but nothing reaches the old leader while its successor writes. A stale read then
-// cannot come from a late reply, so a known issue of that kind does not hide a leader that waits for no reply at all.
+// isolatedHandover is like handover, but nothing reaches the old leader while its successor writes. A Raft with the
+// known issue of counting late replies then gets none, so that issue does not hide a leader that waits for no reply.
 func isolatedHandover(c *cluster.Cluster) {
 	w := startReadersAt(c, 3)
 	reached := false
