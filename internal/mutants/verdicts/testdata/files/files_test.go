@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/suites/programtest"
@@ -45,6 +46,10 @@ func TestRacyMain(t *testing.T) {
 func TestAsCommand(t *testing.T) {
 	p := program()
 	p.Command = *server
+	if *bug == "spins-on-the-clock" || *bug == "polls-without-sleep" {
+		// Virtual time passes in these loops, so a fast host could reach the liveness deadline before the CPU limit.
+		p.WallTimeout = 10 * time.Second
+	}
 	programtest.Run(t, p)
 }
 
