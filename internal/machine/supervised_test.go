@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -63,6 +64,17 @@ func TestNativeProgramsRepeat(t *testing.T) {
 	for _, args := range []string{"spin memory", "spin long", "spin getppid", "spin rdtsc", "compute", "times"} {
 		t.Run(args, func(t *testing.T) { require.NotEmpty(t, repeatedOutput(t, path, 1, strings.Fields(args)...)) })
 	}
+}
+
+// Worker processes ignore SIGHUP, and so does a test that runs under nohup.
+func TestNativeProgramsDoNotInheritIgnoredSignals(t *testing.T) {
+	requireTools(t, "sh")
+	signal.Ignore(syscall.SIGHUP)
+	defer signal.Reset(syscall.SIGHUP)
+
+	// A shell cannot trap a signal that was ignored when it started.
+	const script = `result=ignored; trap result=caught HUP; kill -HUP $$; echo $result`
+	require.Equal(t, "caught", repeatedOutput(t, "/bin/sh", 1, "-c", script))
 }
 
 // A test cannot set the host's clock, so the expected times are those of clock_settime(2).

@@ -63,6 +63,7 @@ func setInheritedState() {
 	setRlimit(unix.RLIMIT_NOFILE, unix.Rlimit{Cur: 1 << 16, Max: 1 << 16})
 	setRlimit(unix.RLIMIT_STACK, unix.Rlimit{Cur: 8 << 20, Max: unix.RLIM_INFINITY})
 	unix.Umask(0o022)
+	resetIgnoredSignals()
 
 	if r := rawSyscall(unix.SYS_PERSONALITY, ADDR_NO_RANDOMIZE); r < 0 {
 		devices.ReportHarmlessLimit("address space randomization cannot be disabled on this system, " +
@@ -71,6 +72,18 @@ func setInheritedState() {
 
 	// The program must not inherit the capabilities with which the supervisor has set up the namespaces.
 	unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
+}
+
+// resetIgnoredSignals gives each ignored signal its default action, because execve only does that for handled ones.
+// The supervisor still does not receive them, since it is the init process of its PID namespace.
+func resetIgnoredSignals() {
+	for signal := unix.Signal(1); signal <= SIGRTMAX; signal++ {
+		var action sigaction
+		rtSigaction(signal, nil, &action)
+		if action.handler == SIG_IGN {
+			rtSigaction(signal, &sigaction{handler: SIG_DFL}, nil)
+		}
+	}
 }
 
 // setRlimit sets a resource limit, as far as the host's hard limit allows.

@@ -51,6 +51,8 @@ const (
 
 // Signal flags and codes, from asm/signal.h and asm/siginfo.h.
 const (
+	SIG_DFL      = 0
+	SIG_IGN      = 1
 	SA_NOCLDSTOP = 0x1
 	SA_RESTART   = 0x10000000
 	SI_USER      = 0
@@ -140,10 +142,10 @@ type ioEvent struct {
 
 // A sigaction is the kernel's struct sigaction. The supervisor only changes the flags.
 type sigaction struct {
-	_     uint64 // sa_handler
-	flags uint64
-	_     uint64 // sa_restorer
-	_     sigset // sa_mask
+	handler uint64
+	flags   uint64
+	_       uint64 // sa_restorer
+	_       sigset // sa_mask
 }
 
 // A siginfo is a siginfo_t, as kill and waitid fill it in.
