@@ -68,9 +68,12 @@ func TestNativeProgramsRepeat(t *testing.T) {
 
 // Worker processes ignore SIGHUP, and so does a test that runs under nohup.
 func TestNativeProgramsDoNotInheritIgnoredSignals(t *testing.T) {
-	requireTools(t, "sh")
-	signal.Ignore(syscall.SIGHUP)
-	defer signal.Reset(syscall.SIGHUP)
+	requireTools(t, "nohup")
+	if !signal.Ignored(syscall.SIGHUP) { // Go cannot undo signal.Ignore, so the test needs a process of its own.
+		output, err := exec.Command("nohup", os.Args[0], "-test.run=^"+t.Name()+"$").CombinedOutput()
+		require.NoError(t, err, "%s", output)
+		return
+	}
 
 	// A shell cannot trap a signal that was ignored when it started.
 	const script = `result=ignored; trap result=caught HUP; kill -HUP $$; echo $result`

@@ -140,7 +140,7 @@ type ioEvent struct {
 	_    int64
 }
 
-// A sigaction is the kernel's struct sigaction. The supervisor only changes the flags.
+// A sigaction is the kernel's struct sigaction.
 type sigaction struct {
 	handler uint64
 	flags   uint64
