@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -217,6 +218,27 @@ func TestEndsOfAProcess(t *testing.T) {
 		b.start(0, "blocked")
 		require.True(b, b.exit(0).Hung)
 		require.Contains(b, b.exit(0).Crash, "probe/main.go")
+	})
+}
+
+// rerunWithNohup runs the calling test in a process that ignores SIGHUP, as worker processes do. It needs a process of
+// its own, because Go cannot undo signal.Ignore.
+func rerunWithNohup(t *testing.T) {
+	testenv.NeedCommands(t, "nohup")
+	output, err := exec.Command("nohup", os.Args[0], "-test.run=^"+t.Name()+"$").CombinedOutput()
+	require.NoError(t, err, "%s", output)
+}
+
+func TestGoProgramsDoNotInheritIgnoredSignals(t *testing.T) {
+	if !signal.Ignored(syscall.SIGHUP) {
+		rerunWithNohup(t)
+		return
+	}
+
+	onBench(t, 1, func(b *bench) {
+		b.start(0, "hangup")
+		b.net.Sleep(time.Second)
+		require.Equal(b, &Exit{Status: 128 + int(syscall.SIGHUP)}, b.exit(0))
 	})
 }
 

@@ -66,12 +66,9 @@ func TestNativeProgramsRepeat(t *testing.T) {
 	}
 }
 
-// Worker processes ignore SIGHUP, and so does a test that runs under nohup.
 func TestNativeProgramsDoNotInheritIgnoredSignals(t *testing.T) {
-	requireTools(t, "nohup")
-	if !signal.Ignored(syscall.SIGHUP) { // Go cannot undo signal.Ignore, so the test needs a process of its own.
-		output, err := exec.Command("nohup", os.Args[0], "-test.run=^"+t.Name()+"$").CombinedOutput()
-		require.NoError(t, err, "%s", output)
+	if !signal.Ignored(syscall.SIGHUP) {
+		rerunWithNohup(t)
 		return
 	}
 

@@ -43,6 +43,7 @@ var probes = map[string]func(){
 	"outside": outside,
 	"unknown": func() { fmt.Println(syscall.Chroot(".")) },
 	"term":    terminate,
+	"hangup":  hangUp,
 	"random":  random,
 	"serve":   serve,
 	"count":   count,
@@ -63,6 +64,11 @@ func must[T any](v T, err error) T {
 		panic(err)
 	}
 	return v
+}
+
+func hangUp() {
+	check(syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	time.Sleep(time.Millisecond)
 }
 
 func spin(round func()) {
