@@ -24,6 +24,7 @@ import (
 	"io/fs"
 	"iter"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"path"
 	"slices"
@@ -269,11 +270,11 @@ func (d *Disk) MaxUnsyncedUpdate() (maxBytes int64) {
 	return maxBytes
 }
 
-// Contains reports whether a process could read a text in any file. The text must not be longer than [PageSize], or
-// include a zero byte.
-func (d *Disk) Contains(text string) bool {
+// DataFilesContain reports whether text occurs in a file that some process has synced, which usually excludes debug
+// logs. [Disk.SyncAll] does not count. The text must not be longer than [PageSize], or include a zero byte.
+func (d *Disk) DataFilesContain(text string) bool {
 	for _, f := range d.All() {
-		if f.cached.contains([]byte(text)) {
+		if f.wasEverSynced && f.cached.contains([]byte(text)) {
 			return true
 		}
 	}
@@ -284,7 +285,7 @@ func (d *Disk) Contains(text string) bool {
 func (d *Disk) SyncAll() {
 	d.commitJournal(d.position())
 	for _, f := range d.All() {
-		f.Sync()
+		f.makeDurable(f.fsyncPosition, 0, math.MaxInt64)
 	}
 }
 

@@ -200,15 +200,20 @@ func TestMaxUnsyncedUpdate(t *testing.T) {
 	require.Zero(t, d.MaxUnsyncedUpdate())
 }
 
-func TestContains(t *testing.T) {
+func TestDataFilesContain(t *testing.T) {
 	for _, offset := range []int64{0, PageSize - 1, 3 * PageSize} {
 		d := New()
+		create(t, d, "debug.log").Write(0, []byte("key"), nil)
+		d.SyncAll()
+
 		f := create(t, d, "log")
+		f.Sync()
 		f.Write(offset, []byte("key"), nil)
-		require.True(t, d.Contains("key"), offset)
+		require.True(t, d.DataFilesContain("key"), offset)
+		require.True(t, d.Clone().DataFilesContain("key"), offset)
 
 		f.Resize(f.Size()-1, nil)
-		require.False(t, d.Contains("key"), offset)
+		require.False(t, d.DataFilesContain("key"), offset)
 	}
 }
 

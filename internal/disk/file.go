@@ -32,6 +32,9 @@ type File struct {
 	durableLength int64   // the length of durable
 	writes        []write // the unsynced writes, oldest first
 
+	// wasEverSynced means that some process has synced this particular file. A power loss does not reset it.
+	wasEverSynced bool
+
 	failure  Rule   // why some writes have failed, or 0
 	failedBy Caller // the latest call that failed
 	renamed  bool   // The file was renamed while it had unsynced writes.
@@ -251,8 +254,14 @@ func (f *File) SyncRange(at, length int64, onlyData bool) {
 	f.sync(position, at-at%PageSize, pageEnd(at+length))
 }
 
-// sync makes the length durable, the content between two offsets, and the journal up to a position.
+// sync calls makeDurable for a process that has asked to sync this file.
 func (f *File) sync(position int, from, to int64) {
+	f.wasEverSynced = true
+	f.makeDurable(position, from, to)
+}
+
+// makeDurable makes the length durable, the content between two offsets, and the journal up to a position.
+func (f *File) makeDurable(position int, from, to int64) {
 	f.disk.commitJournal(position)
 	left := f.writes[:0]
 	for _, w := range f.writes {

@@ -67,10 +67,11 @@ func (m *Machine) MaxUnsyncedUpdate() int64 {
 	return m.files.disk.MaxUnsyncedUpdate()
 }
 
-// DiskContains returns [disk.Disk.Contains] for the machine's disk. The machine must not have a running process.
-func (m *Machine) DiskContains(text string) bool {
+// DataFilesContain returns [disk.Disk.DataFilesContain] for the machine's disk. The machine must not have a running
+// process.
+func (m *Machine) DataFilesContain(text string) bool {
 	defer m.lock()()
-	return m.files.disk.Contains(text)
+	return m.files.disk.DataFilesContain(text)
 }
 
 // DurableSizes returns the [disk.File.DurableSize] of each file, by path.

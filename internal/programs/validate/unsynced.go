@@ -128,7 +128,8 @@ func (c *tornWriteCheck) killDuringWrite(nth int) (w killedWrite, ok bool) {
 // one of a typical write, because a wrong guess would let a known issue excuse another bug.
 func (c *tornWriteCheck) hasWrittenRecord(server *servers.Server, key string, nth int) bool {
 	if c.logShowsKeys {
-		return server.Machine.DiskContains(key)
+		// A new segment of the log only becomes a data file when its first fsync completes.
+		return c.wasSyncingRecord(server, key) || server.Machine.DataFilesContain(key)
 	}
 	return slices.Max(c.logSyncs) <= nth && nth <= c.syncsPerWrite
 }
