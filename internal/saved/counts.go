@@ -25,7 +25,8 @@ type Counts struct {
 	Passed int `json:"passed"`
 	// Unchecked counts those that prove nothing: they missed their target state, were excused, or had no verdict.
 	Unchecked int `json:"unchecked,omitempty"`
-	// WithFault is the part of Passed that has completed all of [Conditions.Checks]. It is 0 if there are none.
+	// WithFault counts the passing variations in which every fault of [Conditions.Checks] took effect. It is 0 if the
+	// failure needs no such fault.
 	WithFault int `json:"with_fault,omitempty"`
 }
 

@@ -44,8 +44,8 @@ type Regression struct {
 	Err error
 }
 
-// VariationsWithFault returns how many variations must pass although the faults of [Conditions.Checks] take effect.
-// Their share is the one that was measured with the failure.
+// VariationsWithFault returns the minimum number of variations in which the faults of [Conditions.Checks] must take
+// effect. It is the same fraction of the variations as when the failure was saved.
 func (r *Regression) VariationsWithFault() int {
 	if r.Failure == nil || len(r.Failure.Conditions.Checks) == 0 {
 		return 0
