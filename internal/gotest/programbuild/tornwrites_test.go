@@ -50,9 +50,12 @@ const syncMetadata = `
 	}
 `
 
-// delayMetadata is C++ that sets META to LATE_META once the server has restarted with an intact log. The log's fsync
-// is then no longer the one that the torn writes have identified.
-const delayMetadata = `if (getenv("LATE_META") && size > 0 && valid == size) setenv("META", getenv("LATE_META"), 1);`
+// delayMetadata is C++ that sets META to LATE_META if the server starts with an intact log, having repaired a torn one
+// earlier. The log's fsync is then no longer the one that the torn writes have identified.
+const delayMetadata = `
+	if (getenv("LATE_META") && valid < size) fsync(open("repaired", O_CREAT, 0644));
+	if (getenv("LATE_META") && valid == size && access("repaired", F_OK) == 0) setenv("META", getenv("LATE_META"), 1);
+`
 
 // repeatSync returns C++ that makes as many fsyncs as an environment variable says.
 func repeatSync(variable string) string {
@@ -164,7 +167,8 @@ func buildKVD(t *testing.T) (path string) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
 	wal := filepath.Join(dir, "wal.h")
 	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
-		"if (buffer.empty()) return;"+replaceLog+syncMetadata+writeHeader+`write_buffer(); if (!getenv("DSYNC"))`)
+		"if (buffer.empty()) return;"+replaceLog+syncMetadata+writeHeader+
+			`write_buffer(); if (!getenv("DSYNC") && !getenv("NO_SYNC"))`)
 	replaceInFile(t, wal, "\n    }\n\nprivate:", commitLength+"}\nprivate:")
 	replaceInFile(t, wal, "int fd = -1;", "int fd = -1, length_fd = -1; std::string name;")
 	replaceInFile(t, wal, "fd = open(path,", adoptCopy+"fd = open(path,")
@@ -208,6 +212,15 @@ func TestTornRecords(t *testing.T) {
 			require.Nil(t, r.Failure)
 			require.False(t, r.EndedEarly)
 			require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)], meta)
+		}
+	})
+	t.Run("a missing fsync is not blamed on a torn write", func(t *testing.T) {
+		for seed := uint64(1); seed <= 5; seed++ {
+			r := storeRun{servers: 3, seed: seed, steps: probeTornWrites}.on(t, withEnv("NO_SYNC=1"))
+			requireFailure(t, r, rules.Linearizability, "^stale read.*unsynced bytes of wal")
+			require.NotContains(t, r.Failure.String(), "torn write")
+			require.NotContains(t, r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart)
+			require.Empty(t, r.Program.RecoveryFault)
 		}
 	})
 	t.Run("the server takes zeros for the end of its log", func(t *testing.T) {

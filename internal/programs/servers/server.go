@@ -75,6 +75,8 @@ type Loss struct {
 	MaxUnsynced  int64 // the most unsynced bytes that any of the damaged files had
 	MaxInherited int64 // the same among the files whose first lost write came from the previous process
 	MaxUpdate    int64 // the largest [disk.Loss.Update]
+	// LeftPartialWrite means that a file has kept only a part of its unsynced writes, or has a gap in their place.
+	LeftPartialWrite bool
 	machine.Losses
 }
 

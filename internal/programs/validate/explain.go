@@ -181,10 +181,15 @@ func (v *Validator) describeTornWrites(r *rules.Result) []string {
 		return nil
 	}
 
+	// The power losses of the schedule can tear a write too. They are suspects only if the missing write was durable.
+	hasKeptKey := func(op checker.Operation) bool { return op.Input.Key == v.keptKey }
+	wasDurable := v.keptKey != "" && slices.ContainsFunc(r.Check.Contradiction.Operations, hasKeptKey)
 	missedAt := v.scopeOf(r).to
+	isSuspect := func(l servers.Loss) bool { return l.At < missedAt && (l.IsTorn || wasDurable && l.LeftPartialWrite) }
+
 	var torn []int
 	for server, losses := range v.losses() {
-		if slices.ContainsFunc(losses, func(l servers.Loss) bool { return l.IsTorn && l.At < missedAt }) {
+		if slices.ContainsFunc(losses, isSuspect) {
 			torn = append(torn, server)
 		}
 	}

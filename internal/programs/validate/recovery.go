@@ -264,12 +264,12 @@ func (c *tornWriteCheck) interruptStart(server, nth int) (crashed bool) {
 }
 
 // losePower cuts the power of a server at once, with the given outcome for its disk.
-func (c *tornWriteCheck) losePower(server int, outcome disk.Tear) {
-	s := c.cluster.Servers[server]
-	c.sim.Step()
+func (v *Validator) losePower(server int, outcome disk.Tear) {
+	s := v.cluster.Servers[server]
+	v.sim.Step()
 	s.SetTear(outcome)
 
-	c.sim.CrashNow(server)
+	v.sim.CrashNow(server)
 	s.SetTear(disk.NoTear) // The simulator may have omitted the crash.
 }
 

@@ -77,12 +77,41 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	v.workload.PauseClients()
 	defer v.workload.ResumeClients()
 
-	c := &tornWriteCheck{Validator: v, client: client, quorums: v.chooseQuorums()}
+	q := v.chooseQuorums()
+	v.losePowerAfterWrite(client, q)
+
+	c := &tornWriteCheck{Validator: v, client: client, quorums: q}
 	first, second := chooseTears(v.sim.Seed())
 	c.check(scenario.TornWrites, func() { c.tearRecords(first, second) })
 	c.checkRecoveryFault(first)
 	c.checkRecoveryFault(second)
 	v.awaitRecovery(client)
+}
+
+// losePowerAfterWrite runs a round in which the shared servers lose all unsynced data right after an acknowledgement.
+// It must precede the tears, or else a missing fsync would be reported as a faulty recovery from one of them.
+func (v *Validator) losePowerAfterWrite(client *workload.Client, q quorums) {
+	v.awaitRecovery(client)
+	writable, ok := v.killMinority(client, q, 0)
+	if !ok {
+		return
+	}
+	key, ok := v.changeNewKey(checker.Put, writable)
+	if !ok {
+		return
+	}
+
+	for _, server := range q.shared {
+		s := v.cluster.Servers[server]
+		lossesBefore := len(s.Status().Losses)
+		v.losePower(server, disk.LoseAllData)
+
+		lostNothing := len(s.Status().Losses) == lossesBefore
+		if lostNothing || s.Machine.DataFilesContain(key) {
+			v.keptKey = key
+		}
+	}
+	v.requireKey(client, q, key)
 }
 
 // tearRecords finds the fsyncs of the log, and runs a round without a recovery fault for each tear.
@@ -236,16 +265,21 @@ func (c *tornWriteCheck) runPlainRound() {
 	}
 }
 
-// requireAtReaders replaces the writers with the readers, and fails the run if those say that a key does not exist.
+// requireAtReaders calls [Validator.requireKey], and records whether the readers have answered.
 func (c *tornWriteCheck) requireAtReaders(key string) {
-	c.switchToReaders(c.quorums)
-	read, answered := c.readAtAny(c.client, c.quorums.readers, key)
+	answered := c.requireKey(c.client, c.quorums, key)
 	c.needsAllPeers = !answered
 	c.expect(answered)
+}
 
+// requireKey replaces the writers with the readers, and fails the run if those say that a key does not exist.
+func (v *Validator) requireKey(client *workload.Client, q quorums, key string) (answered bool) {
+	v.switchToReaders(q)
+	read, answered := v.readAtAny(client, q.readers, key)
 	if answered && read.Value == "" { // Servers that have lost their logs can flood each other, which is slow to run.
-		c.sim.Fail(rules.Linearizability, "an acknowledged write was missing after the servers had restarted")
+		v.sim.Fail(rules.Linearizability, "an acknowledged write was missing after the servers had restarted")
 	}
+	return answered
 }
 
 // A tornWrite is the outcome of a write for which servers had crash points.

@@ -30,6 +30,7 @@ type Validator struct {
 	notes           []string              // hints for the result
 	corruption      corruptionState
 	unsynced        *unsyncedWrite  // set once a restarted follower has lost an acknowledged record
+	keptKey         string          // of a write that has survived the power loss of losePowerAfterWrite, or ""
 	recoveryFaults  []injectedFault // oldest first
 }
 
