@@ -29,7 +29,7 @@ func (d *Disk) Clone() *Disk {
 func (f *File) cloneOn(d *Disk) *File {
 	clone := &File{
 		Mode: f.Mode, Modified: f.Modified, disk: d, target: f.target, durable: content{}, durableLength: f.length,
-		wasEverSynced: f.wasEverSynced,
+		isData: f.isData,
 	}
 	if f.IsDir() {
 		clone.entries = map[string]*File{}

@@ -270,11 +270,11 @@ func (d *Disk) MaxUnsyncedUpdate() (maxBytes int64) {
 	return maxBytes
 }
 
-// DataFilesContain reports whether text occurs in a file that some process has synced, which usually excludes debug
-// logs. [Disk.SyncAll] does not count. The text must not be longer than [PageSize], or include a zero byte.
+// DataFilesContain reports whether text occurs in a data file; see [File.MarkAsData]. The text must not be longer than
+// [PageSize], or include a zero byte.
 func (d *Disk) DataFilesContain(text string) bool {
 	for _, f := range d.All() {
-		if f.wasEverSynced && f.cached.contains([]byte(text)) {
+		if f.isData && f.cached.contains([]byte(text)) {
 			return true
 		}
 	}

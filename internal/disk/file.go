@@ -32,8 +32,7 @@ type File struct {
 	durableLength int64   // the length of durable
 	writes        []write // the unsynced writes, oldest first
 
-	// wasEverSynced means that some process has synced this particular file. A power loss does not reset it.
-	wasEverSynced bool
+	isData bool // see MarkAsData; a power loss does not reset it
 
 	failure  Rule   // why some writes have failed, or 0
 	failedBy Caller // the latest call that failed
@@ -254,9 +253,13 @@ func (f *File) SyncRange(at, length int64, onlyData bool) {
 	f.sync(position, at-at%PageSize, pageEnd(at+length))
 }
 
+// MarkAsData records that a process has begun to sync the file. That distinguishes its data files from debug logs,
+// which are rarely synced. The sync methods of File imply it, but [Disk.SyncAll] does not.
+func (f *File) MarkAsData() { f.isData = true }
+
 // sync calls makeDurable for a process that has asked to sync this file.
 func (f *File) sync(position int, from, to int64) {
-	f.wasEverSynced = true
+	f.MarkAsData()
 	f.makeDurable(position, from, to)
 }
 
@@ -361,6 +364,7 @@ func (f *File) losePower(r *rand.Rand, position int) (loss Loss) {
 
 	if first != nil {
 		loss.Lost = max(loss.Lost, min(loss.Unsynced, f.length-f.durableLength))
+		loss.InDataFile = f.isData
 		loss.Offset = first.at
 		loss.Length = f.durableLength
 		loss.IsZeroed = f.durable.isZero(first.at, len(first.data))

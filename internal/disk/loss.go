@@ -79,6 +79,7 @@ type Loss struct {
 	KillsSince     int    // the calls of [Disk.Kill] since that write
 	Length         int64  // of the file after the power loss
 	IsZeroed       bool   // the file now has only zeros in place of that write
+	InDataFile     bool   // see [File.MarkAsData]
 	FailedSync     Caller // for the rules SyncFailed and CloseFailed
 }
 

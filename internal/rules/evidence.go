@@ -29,8 +29,8 @@ type ProgramEvidence struct {
 	WritesBetween  int `json:"writes_between"`
 	// Outages counts the servers that were unavailable while the others had to accept writes.
 	Outages int `json:"absences"`
-	// RecoveryFault names the latest torn write, or fault during a log's recovery, that may have caused the run's
-	// failure. It is a key of [Result.Guarantees], or "". A sum of runs has none.
+	// RecoveryFault names the latest fault of the torn-write test that may have caused the run's failure. It is a key
+	// of [Result.Guarantees], or "". A sum of runs has none.
 	RecoveryFault string `json:"recovery_fault,omitempty"`
 	// Compared counts the values in the own copies of servers that were compared with a read.
 	Compared int `json:"compared"`

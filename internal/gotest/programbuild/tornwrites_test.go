@@ -160,6 +160,53 @@ const (
 	`
 )
 
+// misplaceSync is C++ that writes entries without syncing them, in the cases that several variables select. Votes are
+// still synced. With SYNC_LATE, syncLate makes up for the fsync after the server has sent its messages.
+const (
+	misplaceSync = `
+		if (buffer.find(" term ") == buffer.npos) {
+			bool isBatch = buffer.find('\n') + 1 < buffer.size();
+			if (getenv("SYNC_EARLY")) fsync(fd);
+			if (getenv("SYNC_LATE")) isLate = true;
+			if (getenv("SYNC_EARLY") || getenv("SYNC_LATE")) return write_buffer();
+			if (getenv(isLeader ? "LAZY_LEADER" : "LAZY_FOLLOWER")) return write_buffer();
+			if (getenv("LAZY_BATCH") && isBatch) return write_buffer();
+		}
+	`
+	syncLate = `
+		bool isLate = false;
+		void sync_late() {
+			if (isLate) fsync(fd);
+			isLate = false;
+		}
+	`
+)
+
+// gatherRequests is C++ that accepts all pending connections first if LAZY_BATCH is set, so that leaders batch too.
+const gatherRequests = `
+	handle_input();
+	for (pollfd p{listener, POLLIN, 0}; getenv("LAZY_BATCH") && poll(&p, 1, 0) > 0;) {
+		if (int fd = accept(listener, nullptr, nullptr); fd >= 0) requests[fd] = "";
+	}
+`
+
+// printRecord is C++ that copies each record to a debug log if DEBUG is set. Each process has its own.
+const printRecord = `
+	if (getenv("DEBUG")) {
+		static int debug = open(("debug." + std::to_string(random())).c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);
+		check(write(debug, buffer.data(), buffer.size()) > 0, "debug");
+	}
+`
+
+// rewriteTail is C++ that replaces the last record of an intact log with an unsynced copy if REWRITE_TAIL is set.
+const rewriteTail = `
+	if (getenv("REWRITE_TAIL") && size > 0 && valid == size) {
+		std::string last = encode(records.back());
+		check(ftruncate(fd, size - last.size()) == 0 && fsync(fd) == 0, "truncate");
+		check(pwrite(fd, last.data(), last.size(), size - last.size()) > 0, "rewrite");
+	}
+`
+
 // buildKVD compiles the tutorial's server without its deliberate bug, and with the snippets above.
 func buildKVD(t *testing.T) (path string) {
 	const syncAtStart = "check(fsync(fd) == 0, \"fsync\");\n        return records;"
@@ -167,8 +214,8 @@ func buildKVD(t *testing.T) (path string) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS("../../../examples/tutorial/kvd")))
 	wal := filepath.Join(dir, "wal.h")
 	replaceInFile(t, wal, "write_buffer();\n        if (!buffer.empty())",
-		"if (buffer.empty()) return;"+replaceLog+syncMetadata+writeHeader+
-			`write_buffer(); if (!getenv("DSYNC") && !getenv("NO_SYNC"))`)
+		"if (buffer.empty()) return;"+printRecord+misplaceSync+replaceLog+syncMetadata+writeHeader+
+			`write_buffer(); if (!getenv("DSYNC"))`)
 	replaceInFile(t, wal, "\n    }\n\nprivate:", commitLength+"}\nprivate:")
 	replaceInFile(t, wal, "int fd = -1;", "int fd = -1, length_fd = -1; std::string name;")
 	replaceInFile(t, wal, "fd = open(path,", adoptCopy+"fd = open(path,")
@@ -178,7 +225,12 @@ func buildKVD(t *testing.T) (path string) {
 	replaceInFile(t, wal, "check(ftruncate", mishandleTornRecord+"check(ftruncate")
 	replaceInFile(t, wal, syncAtStart, `if (!getenv("UNSYNCED") || valid < size) `+syncAtStart)
 	replaceInFile(t, wal, "return records;", repeatSync("LATE_SYNCS")+`unlink("repairing"); return records;`)
-	replaceInFile(t, wal, "return records;", delayMetadata+"return records;")
+	replaceInFile(t, wal, "return records;", delayMetadata+rewriteTail+"return records;")
+	replaceInFile(t, wal, "void sync() {", syncLate+"void sync(bool isLeader) {")
+	replaceInFile(t, filepath.Join(dir, "raft.h"), "wal.sync()", "wal.sync(is_leader())")
+	replaceInFile(t, filepath.Join(dir, "raft.h"), "private:", "")
+	replaceInFile(t, filepath.Join(dir, "main.cc"), "handle_input();", gatherRequests)
+	replaceInFile(t, filepath.Join(dir, "main.cc"), "apply_next();", "apply_next(); raft.wal.sync_late();")
 	replaceInFile(t, filepath.Join(dir, "raft.h"), "in >> log[index];",
 		`in >> log[index]; for (int i = index - 1; i > 0 && !log[i].term; i--) log[i] = {log[index].term, "NOOP"};`)
 	replaceInFile(t, filepath.Join(dir, "main.cc"), "std::replace(", skipLongValues+"std::replace(")
@@ -214,14 +266,33 @@ func TestTornRecords(t *testing.T) {
 			require.Equal(t, 1, r.Guarantees[string(scenario.TornWrites)], meta)
 		}
 	})
-	t.Run("a missing fsync is not blamed on a torn write", func(t *testing.T) {
-		for seed := uint64(1); seed <= 5; seed++ {
-			r := storeRun{servers: 3, seed: seed, steps: probeTornWrites}.on(t, withEnv("NO_SYNC=1"))
-			requireFailure(t, r, rules.Linearizability, "^stale read.*unsynced bytes of wal")
-			require.NotContains(t, r.Failure.String(), "torn write")
-			require.NotContains(t, r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart)
-			require.Empty(t, r.Program.RecoveryFault)
-		}
+	for _, bug := range []string{"LAZY_LEADER", "LAZY_FOLLOWER", "LAZY_BATCH", "SYNC_EARLY"} {
+		t.Run("a missing fsync is not blamed on a torn write: "+bug, func(t *testing.T) {
+			for _, seed := range []uint64{1, 2} { // The follower gets a batch, and then the leader.
+				r := storeRun{servers: 3, seed: seed, steps: probeTornWrites}.on(t, withEnv(bug+"=1", "DEBUG=1"))
+				requireFailure(t, r, rules.Linearizability, "^stale read.*unsynced bytes of wal")
+				require.NotContains(t, r.Failure.String(), "torn write")
+				require.NotContains(t, r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart)
+				require.Equal(t, "sync-before-ack", r.Program.RecoveryFault)
+			}
+		})
+	}
+	t.Run("a late fsync is not blamed on recovery", func(t *testing.T) {
+		r := storeRun{servers: 3, seed: 4, steps: probeTornWrites}.on(t, withEnv("SYNC_LATE=1"))
+		requireFailure(t, r, rules.Linearizability, "must finish the fsync before it acknowledges")
+		require.NotContains(t, r.Failure.String(), "Recovery must")
+	})
+	t.Run("a debug log is not taken for an unsynced record", func(t *testing.T) {
+		run := storeRun{servers: 3, seed: 2, steps: probeTornWrites}
+		require.Nil(t, run.on(t, withEnv("DEBUG=1")).Failure)
+
+		r := run.on(t, withEnv("DEBUG=1", "UNSYNCED=1"))
+		requireFailure(t, r, rules.Linearizability, "^stale read")
+		require.Contains(t, r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart)
+
+		r = run.on(t, withEnv("DEBUG=1", "REWRITE_TAIL=1"))
+		requireFailure(t, r, rules.Linearizability, "^stale read")
+		require.NotContains(t, r.Failure.Kinds, raftiface.FactUnsyncedAfterRestart)
 	})
 	t.Run("the server takes zeros for the end of its log", func(t *testing.T) {
 		requireFailure(t, runScenario(t, withEnv("ZEROS=1"), "PowerLosses", 2), rules.Linearizability, "torn write")
@@ -325,7 +396,7 @@ func TestTornRecords(t *testing.T) {
 	t.Run("the result shows a fault during recovery that has no effect", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("START_SYNCS=20"))
 		require.Nil(t, r.Failure)
-		require.Equal(t, map[string]int{"torn-writes": 1, "interrupted-repair": 0}, r.Guarantees)
+		require.Equal(t, map[string]int{"sync-before-ack": 2, "torn-writes": 1, "interrupted-repair": 0}, r.Guarantees)
 		require.Contains(t, r.Hints, "interrupted-repair only covered the first 16 fsyncs after a server's start")
 
 		r = storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("LATE_SYNCS=20", "REWRITE=1"))
@@ -335,17 +406,17 @@ func TestTornRecords(t *testing.T) {
 		// Both logs must be torn, but this leader loses power before it sends the record to its follower.
 		r = storeRun{servers: 2, seed: 2, steps: probeTornWrites}.on(t, correct)
 		require.Nil(t, r.Failure)
-		require.Equal(t, map[string]int{"torn-writes": 0, "unsynced-record": 0}, r.Guarantees)
+		require.Equal(t, map[string]int{"sync-before-ack": 2, "torn-writes": 0, "unsynced-record": 0}, r.Guarantees)
 	})
 	t.Run("a kill before the record is written does not count", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 2, steps: probeTornWrites}.on(t, withEnv("LATE_META=8", "LARGE=1"))
 		require.Nil(t, r.Failure)
-		require.Equal(t, map[string]int{"torn-writes": 1, "unsynced-record": 0}, r.Guarantees)
+		require.Equal(t, map[string]int{"sync-before-ack": 2, "torn-writes": 1, "unsynced-record": 0}, r.Guarantees)
 	})
 	t.Run("a recovery fault that only hits a temporary file does not count", func(t *testing.T) {
 		for seed, want := range map[uint64]map[string]int{
-			2: {"torn-writes": 1, "unsynced-record": 0, "unsynced-rename": 3},
-			4: {"torn-writes": 1, "torn-batch": 0},
+			2: {"sync-before-ack": 2, "torn-writes": 1, "unsynced-record": 0, "unsynced-rename": 3},
+			4: {"sync-before-ack": 2, "torn-writes": 1, "torn-batch": 0},
 		} {
 			r := storeRun{servers: 3, seed: seed, steps: probeTornWrites}.on(t, withEnv("RENAME=1"))
 			require.Nil(t, r.Failure)
@@ -356,7 +427,7 @@ func TestTornRecords(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("EXIT=1"))
 		requireFailure(t, r, rules.Recovery, "torn record")
 		require.Equal(t, "torn-writes", r.Program.RecoveryFault)
-		require.Equal(t, map[string]int{"torn-writes": 1}, r.Guarantees)
+		require.Equal(t, map[string]int{"sync-before-ack": 2, "torn-writes": 1}, r.Guarantees)
 	})
 	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("KEEP=1", "META=3"))

@@ -73,9 +73,9 @@ type Loss struct {
 	At           time.Duration
 	IsTorn       bool  // see [Server.SetTear]
 	MaxUnsynced  int64 // the most unsynced bytes that any of the damaged files had
-	MaxInherited int64 // the same among the files whose first lost write came from the previous process
+	MaxInherited int64 // the same among the data files whose first lost write came from the previous process
 	MaxUpdate    int64 // the largest [disk.Loss.Update]
-	// LeftPartialWrite means that a file has kept only a part of its unsynced writes, or has a gap in their place.
+	// LeftPartialWrite means that a data file has kept only part of its unsynced writes, or has a gap in their place.
 	LeftPartialWrite bool
 	machine.Losses
 }

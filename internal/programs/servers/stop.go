@@ -44,6 +44,9 @@ func (c *Cluster) losePower(s *Server) {
 	for _, l := range lost {
 		loss.MaxUnsynced = max(loss.MaxUnsynced, l.Unsynced)
 		loss.MaxUpdate = max(loss.MaxUpdate, l.Update)
+		if !l.InDataFile {
+			continue
+		}
 		if l.Lost < l.Unsynced || l.Offset < l.Length {
 			loss.LeftPartialWrite = true
 		}

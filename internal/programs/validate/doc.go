@@ -7,6 +7,7 @@
 //	formation.go     the cluster forms before the first fault
 //	availability.go  the probe: all servers recover, and any majority is available
 //	durability.go    an acknowledged write survives a kill of its majority
+//	acknowledged.go  it also survives a power loss right after its acknowledgement
 //	tornwrites.go    recovery from a torn write keeps the earlier and later ones
 //	recovery.go      further faults during that recovery
 //	unsynced.go      a restarted follower syncs the record that it finds before it acknowledges it

@@ -181,11 +181,15 @@ func (v *Validator) describeTornWrites(r *rules.Result) []string {
 		return nil
 	}
 
-	// The power losses of the schedule can tear a write too. They are suspects only if the missing write was durable.
-	hasKeptKey := func(op checker.Operation) bool { return op.Input.Key == v.keptKey }
-	wasDurable := v.keptKey != "" && slices.ContainsFunc(r.Check.Contradiction.Operations, hasKeptKey)
+	if v.earlyAckKey != "" && contradictsAny(r, v.earlyAckKey) {
+		return []string{"the write of " + v.earlyAckKey + " was acknowledged, although the power failed before it " +
+			"was synced. A server must finish the fsync before it acknowledges an entry"}
+	}
+
+	// The power losses of the schedule can tear a write too. They are suspects if the missing write was not damaged.
+	wasIntact := contradictsAny(r, v.undamagedKeys...)
 	missedAt := v.scopeOf(r).to
-	isSuspect := func(l servers.Loss) bool { return l.At < missedAt && (l.IsTorn || wasDurable && l.LeftPartialWrite) }
+	isSuspect := func(l servers.Loss) bool { return l.At < missedAt && (l.IsTorn || wasIntact && l.LeftPartialWrite) }
 
 	var torn []int
 	for server, losses := range v.losses() {
@@ -206,6 +210,12 @@ func (v *Validator) describeTornWrites(r *rules.Result) []string {
 		advice += ". Intact records may follow the damaged one, and must not be kept without it"
 	}
 	return []string{fmt.Sprintf("power losses had left a torn write on servers %v. %s", torn, advice)}
+}
+
+// contradictsAny reports whether the contradiction of a history failure involves one of the given keys.
+func contradictsAny(r *rules.Result, keys ...string) bool {
+	hasKey := func(op checker.Operation) bool { return slices.Contains(keys, op.Input.Key) }
+	return slices.ContainsFunc(r.Check.Contradiction.Operations, hasKey)
 }
 
 // lossesToQuote chooses among the power losses of a server between a time and a failure. A server that does not start

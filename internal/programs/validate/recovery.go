@@ -132,13 +132,13 @@ func exceedsOneWrite(tornBytes, bytesPerWrite, valueBytes int64) bool {
 	return tornBytes >= 2*valueBytes && tornBytes > bytesPerWrite+valueBytes/2
 }
 
-// An injectedFault is a torn write or a recovery fault that has taken effect.
+// An injectedFault is a fault of a [tornWriteCheck] that has taken effect.
 type injectedFault struct {
 	name sim.Guarantee
 	at   time.Duration
 }
 
-// expectFault is like expect for the step that injects a recovery fault. It also records the fault.
+// expectFault is like expect for the step that injects the fault of a check. It also records the fault.
 func (c *tornWriteCheck) expectFault(tookEffect bool) {
 	c.expect(tookEffect)
 	if c.isComplete {
@@ -161,28 +161,45 @@ func (v *Validator) recoveryFaultBefore(r *rules.Result) sim.Guarantee {
 	return noRecoveryFault
 }
 
-// startWriters leaves only the writers running, and returns one that accepts writes. If the recovery fault needs it,
-// the shared server first misses some writes, so that it cannot be the leader.
-func (c *tornWriteCheck) startWriters(with sim.Guarantee) (writable int, ok bool) {
+// A role is what the shared server is among the writers.
+type role int
+
+const (
+	anyRole role = iota
+	asLeader
+	asFollower
+)
+
+// startWriters leaves only the writers running, and returns one that accepts writes. To give the shared server its
+// role, it makes the writers that must not lead miss some writes first. It ignores the role if the quorums do not
+// allow that.
+func (c *tornWriteCheck) startWriters(r role) (writable int, ok bool) {
 	q := c.quorums
 	c.awaitRecovery(c.client)
-	needsFollower := with == tornBatch || with == unsyncedRecord
-	if !needsFollower || !q.canDependOnFollower() {
+	if r == anyRole || !q.canDependOnFollower() {
 		return c.killMinority(c.client, q, 0)
 	}
 
-	follower := q.shared[0]
-	otherWriters := slices.DeleteFunc(slices.Clone(q.writers), func(server int) bool { return server == follower })
-	c.faults.Kill(follower)
-	if _, unmet := c.awaitWrites(c.client, slices.Concat(otherWriters, q.minority)); unmet != "" {
+	lagging := q.shared
+	upToDate := slices.DeleteFunc(slices.Clone(q.writers), func(server int) bool { return server == q.shared[0] })
+	if r == asLeader {
+		lagging, upToDate = upToDate, lagging
+	}
+
+	for _, server := range lagging {
+		c.faults.Kill(server)
+	}
+	if _, unmet := c.awaitWrites(c.client, slices.Concat(upToDate, q.minority)); unmet != "" {
 		return 0, false
 	}
 
 	for _, server := range q.minority {
 		c.faults.Kill(server)
 	}
-	c.sim.Restart(follower)
-	accepted, unmet := c.awaitWrites(c.client, otherWriters)
+	for _, server := range lagging {
+		c.sim.Restart(server)
+	}
+	accepted, unmet := c.awaitWrites(c.client, upToDate)
 	return accepted.Server, unmet == ""
 }
 
@@ -264,40 +281,53 @@ func (c *tornWriteCheck) interruptStart(server, nth int) (crashed bool) {
 }
 
 // losePower cuts the power of a server at once, with the given outcome for its disk.
-func (v *Validator) losePower(server int, outcome disk.Tear) {
-	s := v.cluster.Servers[server]
-	v.sim.Step()
+func (c *tornWriteCheck) losePower(server int, outcome disk.Tear) {
+	s := c.cluster.Servers[server]
+	c.sim.Step()
 	s.SetTear(outcome)
 
-	v.sim.CrashNow(server)
+	c.sim.CrashNow(server)
 	s.SetTear(disk.NoTear) // The simulator may have omitted the crash.
+}
+
+// A batch is the outcome of concurrent writes of fresh keys.
+type batch struct {
+	keys         []string
+	acknowledged []string // a subset of keys
 }
 
 // queueWrites pauses the shared servers briefly, and starts writes that they can store with one fsync when they resume.
 // It returns a function that waits for those writes.
-func (c *tornWriteCheck) queueWrites(writable int) (wait func() (keys []string)) {
-	const queuedWrites = 2
-	keys := make([]string, queuedWrites)
+func (c *tornWriteCheck) queueWrites(writable, count, valueBytes int) (wait func() batch) {
+	keys := make([]string, count)
+	succeeded := make([]bool, count)
 	var writes []func()
 	for i := range keys {
-		writer := c.connectWriter(writable, workload.DefaultTimeout)
-		writes = append(writes, func() { keys[i], _ = writer.PutFreshKey(writable) })
+		writer := c.connectWriter(writable, valueBytes, workload.DefaultTimeout)
+		writes = append(writes, func() { keys[i], succeeded[i] = writer.PutFreshKey(writable) })
 	}
 
 	for _, server := range c.quorums.shared {
 		c.sim.Pause(server, deliveryTime)
 	}
 	awaitWrites := c.sim.InBackground(writes...)
-	return func() []string {
+	return func() batch {
 		awaitWrites()
-		return keys
+
+		b := batch{keys: keys}
+		for i, key := range keys {
+			if succeeded[i] {
+				b.acknowledged = append(b.acknowledged, key)
+			}
+		}
+		return b
 	}
 }
 
-// connectWriter returns a new client with medium values, which is already connected to a server.
-func (c *tornWriteCheck) connectWriter(server int, timeout time.Duration) *workload.Client {
+// connectWriter returns a new client with values of the given size, which is already connected to a server.
+func (c *tornWriteCheck) connectWriter(server, valueBytes int, timeout time.Duration) *workload.Client {
 	writer := c.workload.AddClient(timeout)
-	writer.UseValueSize(c.mediumValueSize())
+	writer.UseValueSize(valueBytes)
 	writer.GetProbeKey(server)
 	c.awaitFollowers() // The read may go through the log.
 	return writer

@@ -18,21 +18,25 @@ import (
 // log, and an attempt that finds no further fsync.
 const maxSyncs = 4
 
+// shortValues is the value size that leaves values unpadded.
+const shortValues = 0
+
 // A tear is a way to damage the last record of a log.
 type tear struct {
 	shape    disk.Tear
 	inHeader bool // With [disk.TearLength], the file ends in the record's first bytes instead of in its value.
 
 	recoveryFault sim.Guarantee
+	batchRole     role // for [Validator.checkSyncBeforeAck], in the runs that begin with this tear
 }
 
 // tears has a prime length, so that the seeds combine each tear with each of up to four cluster sizes.
 var tears = []tear{
-	{shape: disk.TearLastSector, recoveryFault: interruptedRepair},
-	{shape: disk.TearLength},
-	{shape: disk.TearAllData, recoveryFault: unsyncedRecord},
-	{shape: disk.TearLength, inHeader: true},
-	{shape: disk.TearFirstSector, recoveryFault: tornBatch},
+	{shape: disk.TearLastSector, recoveryFault: interruptedRepair, batchRole: asFollower},
+	{shape: disk.TearLength, batchRole: asLeader},
+	{shape: disk.TearAllData, recoveryFault: unsyncedRecord, batchRole: asLeader},
+	{shape: disk.TearLength, inHeader: true, batchRole: asLeader},
+	{shape: disk.TearFirstSector, recoveryFault: tornBatch, batchRole: asFollower},
 }
 
 // chooseTears returns the tears of a run. They depend only on the seed, so that no edit changes those of a replay.
@@ -62,7 +66,7 @@ type tornWriteCheck struct {
 	// needsAllPeers means that the readers have not answered on their own.
 	needsAllPeers bool
 
-	// guarantee is what the current steps check: [scenario.TornWrites], and then each recovery fault.
+	// guarantee is what the current steps check: [syncBeforeAck], [scenario.TornWrites], or a recovery fault.
 	guarantee sim.Guarantee
 	// isComplete means that each of those steps has had its intended effect. Otherwise the guarantee does not count.
 	isComplete bool
@@ -77,41 +81,14 @@ func (v *Validator) checkTornWrites(client *workload.Client) {
 	v.workload.PauseClients()
 	defer v.workload.ResumeClients()
 
-	q := v.chooseQuorums()
-	v.losePowerAfterWrite(client, q)
-
-	c := &tornWriteCheck{Validator: v, client: client, quorums: q}
 	first, second := chooseTears(v.sim.Seed())
+	v.checkSyncBeforeAck(client, first.batchRole)
+
+	c := &tornWriteCheck{Validator: v, client: client, quorums: v.chooseQuorums()}
 	c.check(scenario.TornWrites, func() { c.tearRecords(first, second) })
 	c.checkRecoveryFault(first)
 	c.checkRecoveryFault(second)
 	v.awaitRecovery(client)
-}
-
-// losePowerAfterWrite runs a round in which the shared servers lose all unsynced data right after an acknowledgement.
-// It must precede the tears, or else a missing fsync would be reported as a faulty recovery from one of them.
-func (v *Validator) losePowerAfterWrite(client *workload.Client, q quorums) {
-	v.awaitRecovery(client)
-	writable, ok := v.killMinority(client, q, 0)
-	if !ok {
-		return
-	}
-	key, ok := v.changeNewKey(checker.Put, writable)
-	if !ok {
-		return
-	}
-
-	for _, server := range q.shared {
-		s := v.cluster.Servers[server]
-		lossesBefore := len(s.Status().Losses)
-		v.losePower(server, disk.LoseAllData)
-
-		lostNothing := len(s.Status().Losses) == lossesBefore
-		if lostNothing || s.Machine.DataFilesContain(key) {
-			v.keptKey = key
-		}
-	}
-	v.requireKey(client, q, key)
 }
 
 // tearRecords finds the fsyncs of the log, and runs a round without a recovery fault for each tear.
@@ -222,7 +199,11 @@ func (c *tornWriteCheck) runRound(nth int, t tear, with sim.Guarantee) tornWrite
 
 // beginRound makes the two writes of a round. ok is false if the first one was not acknowledged.
 func (c *tornWriteCheck) beginRound(nth int, t tear, with sim.Guarantee) (w tornWrite, ok bool) {
-	writable, ok := c.startWriters(with)
+	r := anyRole
+	if with == tornBatch {
+		r = asFollower
+	}
+	writable, ok := c.startWriters(r)
 	if !ok {
 		return tornWrite{}, false
 	}
@@ -231,29 +212,38 @@ func (c *tornWriteCheck) beginRound(nth int, t tear, with sim.Guarantee) (w torn
 		return tornWrite{}, false
 	}
 
-	awaitBatch := func() []string { return nil }
+	awaitBatch := func() batch { return batch{} }
 	if with == tornBatch {
-		awaitBatch = c.queueWrites(writable)
+		awaitBatch = c.queueWrites(writable, batchWrites-1, c.mediumValueSize()) // tearWrite adds the last one.
 	}
 	w = c.tearWrite(writable, c.quorums.shared, nth, t)
 	w.previousKey = previousKey
-	w.queuedKeys = awaitBatch()
+	w.queuedKeys = awaitBatch().keys
+
+	mayBeSynced := c.hasGuessedLog || nth > c.logSyncs[0] // An earlier fsync may have stored the record.
+	w.isEarlyAck = w.acknowledged && w.isTorn && !mayBeSynced
 	return w, true
 }
 
 // finishRound reads the two writes of a round at the readers.
 func (c *tornWriteCheck) finishRound(w tornWrite) {
 	c.requireAtReaders(w.previousKey)
-	if !c.needsAllPeers {
-		// A server that has accepted the damaged record has the longest log, so its copy is the one that clients get.
-		_, answered := c.readAtAny(c.client, c.quorums.readers, w.key)
-		c.expect(answered)
+	if c.needsAllPeers {
+		return
+	}
+
+	// A server that has accepted the damaged record has the longest log, so its copy is the one that clients get.
+	read, answered := c.readAtAny(c.client, c.quorums.readers, w.key)
+	c.expect(answered)
+	if w.isEarlyAck && answered && read.Value == "" {
+		c.earlyAckKey = w.key
+		c.failMissingWrite()
 	}
 }
 
 // runPlainRound is a round in which the writers are killed right after their acknowledgement, without a tear.
 func (c *tornWriteCheck) runPlainRound() {
-	writable, ok := c.startWriters(noRecoveryFault)
+	writable, ok := c.startWriters(anyRole)
 	c.expect(ok)
 	if !ok {
 		return
@@ -265,21 +255,27 @@ func (c *tornWriteCheck) runPlainRound() {
 	}
 }
 
-// requireAtReaders calls [Validator.requireKey], and records whether the readers have answered.
-func (c *tornWriteCheck) requireAtReaders(key string) {
-	answered := c.requireKey(c.client, c.quorums, key)
-	c.needsAllPeers = !answered
-	c.expect(answered)
+// requireAtReaders replaces the writers with the readers, and fails the run if those say that a key does not exist.
+func (c *tornWriteCheck) requireAtReaders(keys ...string) {
+	c.switchToReaders(c.quorums)
+	for _, key := range keys {
+		read, answered := c.readAtAny(c.client, c.quorums.readers, key)
+		c.needsAllPeers = !answered
+		c.expect(answered)
+		if !answered {
+			return
+		}
+
+		if read.Value == "" {
+			c.failMissingWrite()
+		}
+	}
 }
 
-// requireKey replaces the writers with the readers, and fails the run if those say that a key does not exist.
-func (v *Validator) requireKey(client *workload.Client, q quorums, key string) (answered bool) {
-	v.switchToReaders(q)
-	read, answered := v.readAtAny(client, q.readers, key)
-	if answered && read.Value == "" { // Servers that have lost their logs can flood each other, which is slow to run.
-		v.sim.Fail(rules.Linearizability, "an acknowledged write was missing after the servers had restarted")
-	}
-	return answered
+// failMissingWrite ends the run without waiting for the linearizability check, because servers that have lost their
+// logs can flood each other, which is slow to run.
+func (c *tornWriteCheck) failMissingWrite() {
+	c.sim.Fail(rules.Linearizability, "an acknowledged write was missing after the servers had restarted")
 }
 
 // A tornWrite is the outcome of a write for which servers had crash points.
@@ -291,6 +287,7 @@ type tornWrite struct {
 	crashed      bool  // Every victim has reached its crash point.
 	isTorn       bool  // Every victim has lost part of a change that was large enough to contain the value.
 	showsKey     bool  // Every victim was about to sync data that contains the key.
+	isEarlyAck   bool  // It was acknowledged, although the first fsync of its record was torn; only set in a round.
 	tornBytes    int64 // the largest [servers.Loss.MaxUpdate] of those power losses
 }
 
@@ -349,7 +346,7 @@ func (c *tornWriteCheck) awaitFollowers() { c.sim.Sleep(c.cluster.Election / com
 func (c *tornWriteCheck) writeBefore(t tear, writable int) (key string, ok bool) {
 	valueBytes := c.valueSize(t)
 	if t.shape != disk.TearLength || valueBytes >= disk.PageSize {
-		return c.writeAndWait(writable, 0)
+		return c.writeAndWait(writable, shortValues)
 	}
 
 	m := c.cluster.Servers[c.quorums.shared[0]].Machine

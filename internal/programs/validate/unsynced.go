@@ -88,14 +88,14 @@ func (c *tornWriteCheck) killDuringWrite(nth int) (w killedWrite, ok bool) {
 	if c.needsAllPeers || !c.quorums.canDependOnFollower() {
 		return killedWrite{}, false
 	}
-	writable, ok := c.startWriters(unsyncedRecord)
+	writable, ok := c.startWriters(asFollower)
 	if !ok {
 		return killedWrite{}, false
 	}
 
 	w.follower = c.quorums.shared[0]
 	server := c.cluster.Servers[w.follower]
-	writer := c.connectWriter(writable, max(workload.DefaultTimeout, c.cluster.RecoveryTime()))
+	writer := c.connectWriter(writable, c.mediumValueSize(), max(workload.DefaultTimeout, c.cluster.RecoveryTime()))
 	w.key = writer.NewFreshKey()
 	hadUnsyncedRename := server.Machine.HasUnsyncedRename()
 
@@ -128,8 +128,7 @@ func (c *tornWriteCheck) killDuringWrite(nth int) (w killedWrite, ok bool) {
 // one of a typical write, because a wrong guess would let a known issue excuse another bug.
 func (c *tornWriteCheck) hasWrittenRecord(server *servers.Server, key string, nth int) bool {
 	if c.logShowsKeys {
-		// A new segment of the log only becomes a data file when its first fsync completes.
-		return c.wasSyncingRecord(server, key) || server.Machine.DataFilesContain(key)
+		return server.Machine.DataFilesContain(key)
 	}
 	return slices.Max(c.logSyncs) <= nth && nth <= c.syncsPerWrite
 }

@@ -30,7 +30,8 @@ type Validator struct {
 	notes           []string              // hints for the result
 	corruption      corruptionState
 	unsynced        *unsyncedWrite  // set once a restarted follower has lost an acknowledged record
-	keptKey         string          // of a write that has survived the power loss of losePowerAfterWrite, or ""
+	earlyAckKey     string          // of a write that was acknowledged, torn in an fsync, and then missing; or ""
+	undamagedKeys   []string        // of the writes that a power loss at their acknowledgement left intact
 	recoveryFaults  []injectedFault // oldest first
 }
 
