@@ -24,6 +24,7 @@ type activity struct {
 	unanswered int
 	end        logEnd
 	compaction compaction
+	search     logSearch
 
 	leadership     leadership
 	ledTerm        int                 // the latest term in which it sent a message as leader since its start
@@ -91,10 +92,12 @@ func (m *model) countSent(s sentMessage) {
 	switch s.Kind {
 	case raftiface.MessageAppendEntries:
 		m.countAppendEntries(s)
+		m.trackSearchRequest(s)
 	case raftiface.MessageInstallSnapshot:
 		m.countSnapshot(s)
 	case raftiface.MessageAppendEntriesReply:
 		m.countReply(s)
+		m.trackSearchReply(s)
 	case raftiface.MessageInstallSnapshotReply:
 		if s.request != nil && s.Term <= s.request.Term {
 			m.replicas[s.from].peers[s.to].rejected.installed = s.request.Last.Index

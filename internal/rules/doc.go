@@ -21,6 +21,7 @@
 //   - inbox.go has upper bounds, from the messages that it has received.
 //   - logend.go and compaction.go bound the two ends of its log.
 //   - activity.go has statistics about its elections and replication.
+//   - backtracking.go follows the search of its leaders for a matching entry.
 //
 // # Explanations
 //

@@ -141,7 +141,7 @@ func (s *Sim) ProbeSpeed(suspect int, voters []int, w Workload) {
 
 func (s *Sim) setConditionsUnlessThrottled(c labrpc.Conditions) {
 	if !s.performance.isThrottled.Load() {
-		s.net.SetConditions(c)
+		s.setAllLinks(c)
 	}
 }
 

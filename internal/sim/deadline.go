@@ -3,8 +3,8 @@ package sim
 import "time"
 
 // A Deadline bounds a wait for something that every correct cluster does eventually, so missing it violates liveness.
-// Unlike a plain timeout, it starts over once if slow links can explain the delay, and with each chunk of a snapshot.
-// See congestion.go and chunks.go.
+// Unlike a plain timeout, it starts over once if slow links or lost messages can explain the delay, and with each chunk
+// of a snapshot. See congestion.go, backtracking.go and chunks.go.
 //
 // A Deadline belongs to one goroutine of the scenario.
 type Deadline struct {
@@ -13,7 +13,7 @@ type Deadline struct {
 	timeout time.Duration // as first requested
 	end     time.Duration // at least begin+timeout; never decreases
 
-	ignoresChunks bool
+	isForRole bool // see NewRoleDeadline
 }
 
 // NewDeadline returns a deadline that is a timeout from now.
@@ -22,16 +22,17 @@ func (s *Sim) NewDeadline(timeout time.Duration) *Deadline {
 	return &Deadline{sim: s, begin: now, timeout: timeout, end: now + timeout}
 }
 
-// NewRoleDeadline is NewDeadline for an election or a step-down. These never wait for a snapshot, so chunks do not
-// extend the deadline.
+// NewRoleDeadline is NewDeadline for an election or a step-down. These never wait for replication, so neither chunks
+// nor backtracking extend the deadline.
 func (s *Sim) NewRoleDeadline(timeout time.Duration) *Deadline {
 	d := s.NewDeadline(timeout)
-	d.ignoresChunks = true
+	d.isForRole = true
 	return d
 }
 
-// Left returns the remaining time, which is not positive if the deadline was missed. When the time is up in a
-// congested cluster, Left makes the links and disks fast and grants the timeout again.
+// Left returns the remaining time, which is not positive if the deadline was missed. When the time is up, Left makes
+// the links and disks of a congested cluster fast, or ends the message loss that hinders a backtracking leader. It then
+// grants the timeout again.
 func (d *Deadline) Left() time.Duration {
 	now := d.sim.Now()
 	if now >= d.end {
@@ -40,15 +41,18 @@ func (d *Deadline) Left() time.Duration {
 		if drained := d.sim.relieveCongestion(d.begin); drained > d.begin {
 			d.end = max(d.end, drained+d.timeout)
 		}
-		if !d.ignoresChunks {
+		if !d.isForRole {
 			d.end = max(d.end, d.sim.transferProgress(d.begin)+d.timeout)
 		}
+	}
+	if now >= d.end && !d.isForRole {
+		relievedAt := d.sim.relieveBacktracking(d.begin)
+		d.end = max(d.end, relievedAt+d.timeout)
 	}
 	return d.end - now
 }
 
-// Missed reports whether the deadline has passed. Like [Deadline.Left], it first relieves any congestion, which extends
-// the deadline.
+// Missed reports whether the deadline has passed. Like [Deadline.Left], it may extend the deadline first.
 func (d *Deadline) Missed() bool { return d.Left() <= 0 }
 
 // Renew moves the deadline to a timeout from now, unless it is later already.

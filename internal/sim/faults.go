@@ -338,7 +338,7 @@ func (s *Sim) healAllFaults(blocked Fate) {
 	s.stalls.thaw(s.Others())
 	s.setGate(nil, blocked)
 	s.healLinks()
-	s.net.SetConditions(labrpc.Reliable)
+	s.setAllLinks(labrpc.Reliable)
 	for _, n := range s.nodes {
 		n.storage.removeCrashPoint()
 		n.storage.setOnSave(nil)

@@ -34,7 +34,13 @@ func (s *Sim) setConditions(f fault, c labrpc.Conditions, set func(labrpc.Condit
 func (s *Sim) SetNetwork(c labrpc.Conditions) {
 	text := fmt.Sprintf("network: delay %v to %v, loss %.0f%%, duplicates %.0f%%, late %.0f%% by up to %v",
 		c.Delay, c.Delay+c.Jitter, 100*c.Loss, 100*c.Duplicate, 100*c.Late, c.LateBy)
-	s.setConditions(fault{kind: "network", text: text}, c, s.net.SetConditions)
+	s.setConditions(fault{kind: "network", text: text}, c, s.setAllLinks)
+}
+
+// setAllLinks sets the conditions of all links, without counting that as a fault.
+func (s *Sim) setAllLinks(c labrpc.Conditions) {
+	s.loss.isUniform.Store(c.Loss > 0)
+	s.net.SetConditions(c)
 }
 
 // SetLink sets the conditions of the link from one node to another.
@@ -46,7 +52,10 @@ func (s *Sim) SetLink(from, to int, c labrpc.Conditions) {
 	if c.Late > 0 {
 		text += fmt.Sprintf(", late %.0f%% by up to %v", 100*c.Late, c.LateBy)
 	}
-	s.setConditions(fault{kind: "link", nodes: []int{from, to}, text: text}, c, s.net.Link(from, to).SetConditions)
+	s.setConditions(fault{kind: "link", nodes: []int{from, to}, text: text}, c, func(c labrpc.Conditions) {
+		s.loss.isUniform.Store(false)
+		s.net.Link(from, to).SetConditions(c)
+	})
 }
 
 // CutLink cuts the link from one node to another, in this direction.

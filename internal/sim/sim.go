@@ -162,6 +162,7 @@ type Sim struct {
 	remotes     remotes
 	triggers    triggerTracker
 	sizes       sizes
+	loss        messageLoss
 	performance performance
 	victims     []int        // of the last Block since the last probe
 	outageEnd   atomic.Int64 // when a fault was last injected or healed, or the end of an allowed outage

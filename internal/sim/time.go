@@ -181,7 +181,7 @@ func (s *Sim) waitUnless(f func(), timeout time.Duration, stopped <-chan struct{
 		timedOut, cancel := s.timer(scenarioCaller, deadline.Left())
 		select {
 		case <-timedOut:
-			continue // The deadline may be extended because of congestion.
+			continue // The deadline may be extended.
 		case <-done:
 		case <-stopped:
 		}
