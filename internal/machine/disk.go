@@ -168,7 +168,7 @@ func (in *instance) applySync(args protocol.SyncArgs) {
 }
 
 // dataOfPendingSync returns the unsynced data of the files that the next record syncs, or nil if it is not a sync. It
-// first flushes the queued writes that the sync covers, and marks those files as data.
+// first flushes the queued writes that the sync covers. A sync of a single file marks that file as data.
 func (in *instance) dataOfPendingSync() (data []byte) {
 	isMirrored := in.files.missedChange == "" && in.exit.Err == nil
 	if !isMirrored || len(in.pending) == 0 {
@@ -184,7 +184,6 @@ func (in *instance) dataOfPendingSync() (data []byte) {
 	case protocol.SyncAll:
 		in.flushAllWrites()
 		for _, file := range in.files.disk.All() {
-			file.MarkAsData()
 			data = append(data, file.UnsyncedData()...)
 		}
 	}
