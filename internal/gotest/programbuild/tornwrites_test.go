@@ -396,7 +396,7 @@ func TestTornRecords(t *testing.T) {
 	t.Run("the result shows a fault during recovery that has no effect", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("START_SYNCS=20"))
 		require.Nil(t, r.Failure)
-		require.Equal(t, map[string]int{"sync-before-ack": 2, "torn-writes": 1, "interrupted-repair": 0}, r.Guarantees)
+		require.Equal(t, map[string]int{"sync-before-ack": 1, "torn-writes": 1, "interrupted-repair": 0}, r.Guarantees)
 		require.Contains(t, r.Hints, "interrupted-repair only covered the first 16 fsyncs after a server's start")
 
 		r = storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("LATE_SYNCS=20", "REWRITE=1"))
@@ -406,17 +406,17 @@ func TestTornRecords(t *testing.T) {
 		// Both logs must be torn, but this leader loses power before it sends the record to its follower.
 		r = storeRun{servers: 2, seed: 2, steps: probeTornWrites}.on(t, correct)
 		require.Nil(t, r.Failure)
-		require.Equal(t, map[string]int{"sync-before-ack": 2, "torn-writes": 0, "unsynced-record": 0}, r.Guarantees)
+		require.Equal(t, map[string]int{"sync-before-ack": 1, "torn-writes": 0, "unsynced-record": 0}, r.Guarantees)
 	})
 	t.Run("a kill before the record is written does not count", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 2, steps: probeTornWrites}.on(t, withEnv("LATE_META=8", "LARGE=1"))
 		require.Nil(t, r.Failure)
-		require.Equal(t, map[string]int{"sync-before-ack": 2, "torn-writes": 1, "unsynced-record": 0}, r.Guarantees)
+		require.Equal(t, map[string]int{"sync-before-ack": 1, "torn-writes": 1, "unsynced-record": 0}, r.Guarantees)
 	})
 	t.Run("a recovery fault that only hits a temporary file does not count", func(t *testing.T) {
 		for seed, want := range map[uint64]map[string]int{
-			2: {"sync-before-ack": 2, "torn-writes": 1, "unsynced-record": 0, "unsynced-rename": 3},
-			4: {"sync-before-ack": 2, "torn-writes": 1, "torn-batch": 0},
+			2: {"sync-before-ack": 1, "torn-writes": 1, "unsynced-record": 0, "unsynced-rename": 3},
+			4: {"sync-before-ack": 1, "torn-writes": 1, "torn-batch": 0},
 		} {
 			r := storeRun{servers: 3, seed: seed, steps: probeTornWrites}.on(t, withEnv("RENAME=1"))
 			require.Nil(t, r.Failure)
@@ -427,7 +427,7 @@ func TestTornRecords(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("EXIT=1"))
 		requireFailure(t, r, rules.Recovery, "torn record")
 		require.Equal(t, "torn-writes", r.Program.RecoveryFault)
-		require.Equal(t, map[string]int{"sync-before-ack": 2, "torn-writes": 1}, r.Guarantees)
+		require.Equal(t, map[string]int{"sync-before-ack": 1, "torn-writes": 1}, r.Guarantees)
 	})
 	t.Run("a check that does not count still finds a lost write", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, withEnv("KEEP=1", "META=3"))

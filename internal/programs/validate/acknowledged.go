@@ -17,16 +17,18 @@ const batchWrites = 3
 // faulty recovery.
 func (v *Validator) checkSyncBeforeAck(client *workload.Client, batchRole role) {
 	c := &tornWriteCheck{Validator: v, client: client, quorums: v.chooseQuorums()}
-	for _, r := range []role{asLeader, asFollower} {
-		writes := 1
-		if r == batchRole {
-			writes = batchWrites
+	c.check(syncBeforeAck, func() {
+		for _, r := range []role{asLeader, asFollower} {
+			writes := 1
+			if r == batchRole {
+				writes = batchWrites
+			}
+			c.losePowerAtAck(r, writes)
+			if c.needsAllPeers {
+				return
+			}
 		}
-		c.check(syncBeforeAck, func() { c.losePowerAtAck(r, writes) })
-		if c.needsAllPeers {
-			return
-		}
-	}
+	})
 }
 
 // losePowerAtAck makes concurrent writes at the writers. As soon as they have returned, the shared servers lose all
@@ -38,8 +40,8 @@ func (c *tornWriteCheck) losePowerAtAck(r role, writes int) {
 		return
 	}
 
-	awaitWrites := c.queueWrites(writable, writes, shortValues)
-	keys := awaitWrites().acknowledged
+	awaitBatch := c.queueWrites(writable, writes, shortValues)
+	keys := awaitBatch().acknowledged
 	returnedAt := c.sim.Now()
 
 	for _, server := range c.quorums.shared {
@@ -54,7 +56,7 @@ func (c *tornWriteCheck) losePowerAtAck(r role, writes int) {
 			}
 		}
 	}
-	c.expectFault(len(keys) > 0)
+	c.expectFault(len(keys) == writes)
 
 	c.requireAtReaders(keys...)
 }
