@@ -43,6 +43,7 @@ func (c *tornWriteCheck) losePowerAtAck(r role, writes int) {
 	awaitBatch := c.queueWrites(writable, writes, shortValues)
 	keys := awaitBatch().acknowledged
 	returnedAt := c.sim.Now()
+	c.expect(len(keys) == writes)
 
 	for _, server := range c.quorums.shared {
 		c.losePower(server, disk.LoseAllData)
@@ -50,13 +51,15 @@ func (c *tornWriteCheck) losePowerAtAck(r role, writes int) {
 		s := c.cluster.Servers[server]
 		lostPower := s.Status().LostPowerAt >= returnedAt
 		c.expect(lostPower)
+		if lostPower && len(keys) > 0 { // The power loss can cause a failure even if the check is incomplete.
+			c.recordFault()
+		}
 		for _, key := range keys {
 			if lostPower && s.Machine.DataFilesContain(key) {
 				c.undamagedKeys = append(c.undamagedKeys, key)
 			}
 		}
 	}
-	c.expectFault(len(keys) == writes)
 
 	c.requireAtReaders(keys...)
 }
