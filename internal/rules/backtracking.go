@@ -9,13 +9,16 @@ const longSearchSteps = 20
 // with a rejection, and lasts until the follower accepts entries, which may take many terms.
 type logSearch struct {
 	// steps counts the rejections after which a leader went back to an index that it had not tried.
-	steps       int
+	steps int
+	// repeats counts the times that a leader went back by one to an index that it had already tried.
+	repeats     int
 	hasRejected bool // since the latest step
 
 	// These fields describe the requests of the latest leader.
 	term    int
 	tried   map[int]bool // by PrevLogIndex
 	highest int          // the highest key of tried
+	latest  int          // the PrevLogIndex of the latest request
 }
 
 // addRequest records an AppendEntries request, and reports whether it is a step.
@@ -30,6 +33,11 @@ func (l *logSearch) addRequest(term, prev int) (isStep bool) {
 	}
 
 	isStep = prev < l.highest && !l.tried[prev]
+	if prev == l.latest-1 && l.tried[prev] {
+		l.repeats++
+	}
+
+	l.latest = prev
 	l.tried[prev] = true
 	l.highest = max(l.highest, prev)
 	if isStep {
@@ -43,7 +51,8 @@ func (l *logSearch) addRequest(term, prev int) (isStep bool) {
 func (m *model) trackSearchRequest(s sentMessage) {
 	search := &m.replicas[s.to].search
 	isStep := search.addRequest(s.Term, s.Prev.Index)
-	if isStep && search.steps >= longSearchSteps {
+	losesProgress := search.repeats > search.steps // Late replies cause some repeats too.
+	if isStep && search.steps >= longSearchSteps && !losesProgress {
 		m.lastBacktrack = s.event.At
 	}
 }
@@ -62,7 +71,7 @@ func (m *model) trackSearchReply(s sentMessage) {
 }
 
 // LastBacktrack returns when a leader last took a step in a long search for the entry at which a follower's log
-// matches its own, or 0.
+// matches its own, or 0. Steps do not count while the search consists mostly of repeats.
 func (c *Checker) LastBacktrack() (at time.Duration) {
 	for _, m := range c.models {
 		at = max(at, m.lastBacktrack)

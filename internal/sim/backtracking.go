@@ -20,6 +20,22 @@ type messageLoss struct {
 	relievedAt atomic.Int64 // when relieveBacktracking last ended the loss, or 0
 }
 
+// allowForBacktracking extends an expired deadline if a log search explains the delay. The entries can take as long to
+// send as the search did, so on any network, the timeout also starts over once from the search's latest step.
+func (d *Deadline) allowForBacktracking() {
+	relievedAt := d.sim.relieveBacktracking(d.begin)
+	d.end = max(d.end, relievedAt+d.timeout)
+	if d.sim.Now() < d.end || d.hasAllowedSearch || d.sim.HasEnded() {
+		return
+	}
+
+	lastStep := rules.Ask(d.sim.observer, (*rules.Checker).LastBacktrack)
+	if lastStep+d.timeout > d.end {
+		d.end = lastStep + d.timeout
+		d.hasAllowedSearch = true
+	}
+}
+
 // relieveBacktracking is called when a wait that began at the given time has expired. If a leader was still
 // backtracking on a lossy network, it warns, and makes the network reliable. It returns the time at which it last did
 // so, or 0.

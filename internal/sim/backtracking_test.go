@@ -31,7 +31,7 @@ func observeHeartbeat(s *Sim, term, prev int, isAccepted bool) {
 	})
 }
 
-func TestDeadlineStartsOverOnceForBacktrackingOnALossyNetwork(t *testing.T) {
+func TestDeadlineAllowsForBacktracking(t *testing.T) {
 	const (
 		timeout     = 10 * time.Second
 		heartbeat   = 100 * time.Millisecond
@@ -39,25 +39,29 @@ func TestDeadlineStartsOverOnceForBacktrackingOnALossyNetwork(t *testing.T) {
 		commitIndex = 1
 	)
 	for name, test := range map[string]struct {
-		network    labrpc.Conditions
-		steps      int // how often the leader goes back
-		termLength int // in heartbeats; 0 means forever
-		hasBadLink bool
-		isRole     bool
-		want       time.Duration
+		steps        int // how often the leader goes back
+		restartAfter int // the number of heartbeats after which a new term restarts the search; 0 means never
+		isReliable   bool
+		hasBadLink   bool
+		isRole       bool
+		want         time.Duration
+		wantWarning  bool
 	}{
-		"a search that goes on": {network: labrpc.Unreliable, steps: logLength, want: 2 * timeout},
-		"short terms":           {network: labrpc.Unreliable, steps: logLength, termLength: 5, want: 2 * timeout},
-		"a search that stalls":  {network: labrpc.Unreliable, steps: 30, want: timeout},
-		"the same request":      {network: labrpc.Unreliable, want: timeout},
-		"a reliable network":    {network: labrpc.Reliable, steps: logLength, want: timeout},
-		"a link with a fault":   {network: labrpc.Unreliable, steps: logLength, hasBadLink: true, want: timeout},
-		"an election":           {network: labrpc.Unreliable, steps: logLength, isRole: true, want: timeout},
+		"a search that goes on": {steps: logLength, want: 3 * timeout, wantWarning: true},
+		"short terms":           {steps: logLength, restartAfter: 5, want: 3 * timeout, wantWarning: true},
+		"a search that stalls":  {steps: 30, want: timeout + 30*heartbeat},
+		"a short search":        {steps: 15, want: timeout},
+		"the same request":      {want: timeout},
+		"a reliable network":    {steps: logLength, isReliable: true, want: 2 * timeout},
+		"a link with a fault":   {steps: logLength, hasBadLink: true, want: 2 * timeout},
+		"an election":           {steps: logLength, isRole: true, want: timeout},
 	} {
 		var total time.Duration
 		var warnings []*rules.Failure
 		runIdle(t, func(s *Sim) {
-			s.SetNetwork(test.network)
+			if !test.isReliable {
+				s.SetNetwork(labrpc.Unreliable)
+			}
 			if test.hasBadLink {
 				s.SetLink(0, 2, labrpc.Conditions{Loss: 1})
 			}
@@ -66,10 +70,10 @@ func TestDeadlineStartsOverOnceForBacktrackingOnALossyNetwork(t *testing.T) {
 				deadline = s.NewRoleDeadline(timeout)
 			}
 
-			termLength := cmp.Or(test.termLength, math.MaxInt)
+			period := cmp.Or(test.restartAfter, math.MaxInt)
 			for n := 0; !deadline.Missed(); n++ {
-				term := 1 + n/termLength
-				observeHeartbeat(s, term, logLength-min(n%termLength, test.steps), false)
+				term := 1 + n/period
+				observeHeartbeat(s, term, logLength-min(n%period, test.steps), false)
 				observeHeartbeat(s, term, commitIndex, true)
 				s.Sleep(heartbeat)
 			}
@@ -77,6 +81,21 @@ func TestDeadlineStartsOverOnceForBacktrackingOnALossyNetwork(t *testing.T) {
 			warnings = s.observer.Warnings()
 		})
 		require.Equal(t, test.want, total.Round(time.Second), name)
-		require.Equal(t, test.want > timeout, len(warnings) > 0, name)
+		require.Equal(t, test.wantWarning, len(warnings) > 0, name)
 	}
+}
+
+func TestLeaderThatKeepsRestartingItsSearchMakesNoProgress(t *testing.T) {
+	const logLength = 1000
+	var lastStep time.Duration
+	runIdle(t, func(s *Sim) {
+		s.Sleep(time.Second)
+		for depth := range 40 { // Each attempt gets one step further than the last.
+			for n := range depth {
+				observeHeartbeat(s, 1, logLength-n, false)
+			}
+		}
+		lastStep = rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
+	})
+	require.Zero(t, lastStep)
 }

@@ -3,8 +3,8 @@ package sim
 import "time"
 
 // A Deadline bounds a wait for something that every correct cluster does eventually, so missing it violates liveness.
-// Unlike a plain timeout, it starts over once if slow links or lost messages can explain the delay, and with each chunk
-// of a snapshot. See congestion.go, backtracking.go and chunks.go.
+// Unlike a plain timeout, it starts over with each chunk of a snapshot, and once for each other cause that can explain
+// the delay: slow links, lost messages and a long log search. See chunks.go, congestion.go and backtracking.go.
 //
 // A Deadline belongs to one goroutine of the scenario.
 type Deadline struct {
@@ -13,7 +13,8 @@ type Deadline struct {
 	timeout time.Duration // as first requested
 	end     time.Duration // at least begin+timeout; never decreases
 
-	isForRole bool // see NewRoleDeadline
+	isForRole        bool // see NewRoleDeadline
+	hasAllowedSearch bool // see allowForBacktracking
 }
 
 // NewDeadline returns a deadline that is a timeout from now.
@@ -32,7 +33,7 @@ func (s *Sim) NewRoleDeadline(timeout time.Duration) *Deadline {
 
 // Left returns the remaining time, which is not positive if the deadline was missed. When the time is up, Left makes
 // the links and disks of a congested cluster fast, or ends the message loss that hinders a backtracking leader. It then
-// grants the timeout again.
+// grants the timeout again, as it does after a long log search.
 func (d *Deadline) Left() time.Duration {
 	now := d.sim.Now()
 	if now >= d.end {
@@ -46,8 +47,7 @@ func (d *Deadline) Left() time.Duration {
 		}
 	}
 	if now >= d.end && !d.isForRole {
-		relievedAt := d.sim.relieveBacktracking(d.begin)
-		d.end = max(d.end, relievedAt+d.timeout)
+		d.allowForBacktracking()
 	}
 	return d.end - now
 }
