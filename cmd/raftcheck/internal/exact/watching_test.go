@@ -35,10 +35,13 @@ func TestExactWatchingDoesNotChangeARun(t *testing.T) {
 	if !bubble.IsExact() {
 		t.Skip("TestRuntime runs this test")
 	}
-	var free, held sync.Mutex
+	var free, held, reused sync.Mutex
 	send := func(t *testing.T, contents bool) (after, shown string) {
 		progress := func() bubble.Progress { return bubble.Progress{} }
 		bubble.Run(t, 1, bubble.Limits{Timeout: time.Minute, Memory: 1000}, progress, func() {
+			reused.Lock()
+			reused = sync.Mutex{} // as when the garbage collector frees a locked mutex, and a new one gets its address
+
 			held.Lock()
 			time.AfterFunc(time.Second, held.Unlock)
 			bubble.DelayLocks(func(bubble.LockPlace, bool) bool { time.Sleep(time.Millisecond); return true })
@@ -59,6 +62,7 @@ func TestExactWatchingDoesNotChangeARun(t *testing.T) {
 	}{
 		{"locks", "a note", func(Note) { free.Lock(); defer free.Unlock() }},
 		{"locks a mutex that is held", "{Numbers:[2 1]}", func(Note) { held.Lock(); defer held.Unlock() }},
+		{"locks a mutex at a reused address", "a note", func(Note) { reused.Lock(); defer reused.Unlock() }},
 		{"draws a random number", "a note", func(Note) { rand.Int() }},
 		{"changes the message", "a note", func(n Note) { slices.Sort(n.Numbers) }},
 		{"reads the clock very often", "a note", func(Note) {

@@ -2,7 +2,10 @@
 
 package runtime
 
-import "unsafe"
+import (
+	"internal/runtime/atomic"
+	"unsafe"
+)
 
 // A lockHolder says which goroutine has locked a mutex of package sync last, and where. It is not in the mutex,
 // because programs depend on the size of a mutex. It exists only while the mutex has users.
@@ -60,6 +63,12 @@ func useHolder(mutex unsafe.Pointer) *lockHolder {
 
 // isUsedInBubble reports whether a goroutine of a bubble holds a mutex.
 func isUsedInBubble(mutex unsafe.Pointer) bool {
+	// A mutex that is freed while locked leaves its holder to the next mutex at that address. The address is that of a
+	// Mutex's state or of an RWMutex's readerCount, and both are 0 only if nobody holds the mutex.
+	if atomic.Load((*uint32)(mutex)) == 0 {
+		return false
+	}
+
 	b, link := findHolder(mutex)
 	used := *link != nil && (*link).goroutine != 0
 	unlock(&b.lock)
