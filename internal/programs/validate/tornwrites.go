@@ -74,6 +74,7 @@ type tornWriteCheck struct {
 
 // checkTornWrites checks [scenario.TornWrites].
 func (v *Validator) checkTornWrites(client *workload.Client) {
+	v.sim.ExpectGuarantee(syncBeforeAck)
 	v.sim.ExpectGuarantee(scenario.TornWrites)
 	if !v.canKillAfterWrite(client) {
 		return
