@@ -21,10 +21,10 @@ type activity struct {
 	// beyond longestLog, because its index is not known until it is sent.
 	pendingChanges int
 	// unanswered is the last index of the latest entries that it has received, or 0 once it has answered them.
-	unanswered int
-	end        logEnd
-	compaction compaction
-	search     logSearch
+	unanswered   int
+	end          logEnd
+	compaction   compaction
+	backtracking backtracking
 
 	leadership     leadership
 	ledTerm        int                 // the latest term in which it sent a message as leader since its start
@@ -92,12 +92,12 @@ func (m *model) countSent(s sentMessage) {
 	switch s.Kind {
 	case raftiface.MessageAppendEntries:
 		m.countAppendEntries(s)
-		m.trackSearchRequest(s)
+		m.recordBacktrackRequest(s)
 	case raftiface.MessageInstallSnapshot:
 		m.countSnapshot(s)
 	case raftiface.MessageAppendEntriesReply:
 		m.countReply(s)
-		m.trackSearchReply(s)
+		m.recordBacktrackReply(s)
 	case raftiface.MessageInstallSnapshotReply:
 		if s.request != nil && s.Term <= s.request.Term {
 			m.replicas[s.from].peers[s.to].rejected.installed = s.request.Last.Index

@@ -1,16 +1,19 @@
 package rules
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// longSearchSteps is the number of steps after which a [logSearch] can explain a delay.
-const longSearchSteps = 20
+// manyBacktrackSteps is the number of steps after which backtracking can explain a delay.
+const manyBacktrackSteps = 20
 
-// A logSearch follows the attempts of leaders to find the last entry that a follower shares with them (§5.3). It begins
-// with a rejection, and lasts until the follower accepts entries, which may take many terms.
-type logSearch struct {
+// backtracking follows the attempts of leaders to find the last entry that a follower shares with them (§5.3). It
+// begins with a rejection, and lasts until the follower accepts entries, which may take many terms.
+type backtracking struct {
 	// steps counts the rejections after which a leader went back to an index that it had not tried.
 	steps int
-	// repeats counts the times that a leader went back by one to an index that it had already tried.
+	// repeats counts the steps that a leader took again because it had started over within its term.
 	repeats     int
 	hasRejected bool // since the latest step
 
@@ -19,62 +22,79 @@ type logSearch struct {
 	tried   map[int]bool // by PrevLogIndex
 	highest int          // the highest key of tried
 	latest  int          // the PrevLogIndex of the latest request
+	// hasStartedOver means that PrevLogIndex was back at highest when it last rose. A late rejection can also raise it,
+	// but only by the steps that the leader has taken in the meantime.
+	hasStartedOver bool
 }
 
 // addRequest records an AppendEntries request, and reports whether it is a step.
-func (l *logSearch) addRequest(term, prev int) (isStep bool) {
-	if !l.hasRejected || term < l.term {
+func (b *backtracking) addRequest(term, prev int) (isStep bool) {
+	if !b.hasRejected || term < b.term {
 		return false
 	}
-	if term > l.term || l.tried == nil {
-		l.term = term
-		l.tried = map[int]bool{}
-		l.highest = 0
+	if term > b.term || b.tried == nil {
+		b.term = term
+		b.tried = map[int]bool{}
+		b.highest = 0
 	}
 
-	isStep = prev < l.highest && !l.tried[prev]
-	if prev == l.latest-1 && l.tried[prev] {
-		l.repeats++
+	isStep = prev < b.highest && !b.tried[prev]
+	switch {
+	case prev > b.latest:
+		b.hasStartedOver = prev >= b.highest
+	case prev == b.latest-1 && b.tried[prev] && b.hasStartedOver:
+		b.repeats++
 	}
 
-	l.latest = prev
-	l.tried[prev] = true
-	l.highest = max(l.highest, prev)
+	b.latest = prev
+	b.tried[prev] = true
+	b.highest = max(b.highest, prev)
 	if isStep {
-		l.steps++
-		l.hasRejected = false
+		b.steps++
+		b.hasRejected = false
 	}
 	return isStep
 }
 
-// trackSearchRequest adds an AppendEntries request to the logSearch of its receiver.
-func (m *model) trackSearchRequest(s sentMessage) {
-	search := &m.replicas[s.to].search
-	isStep := search.addRequest(s.Term, s.Prev.Index)
-	losesProgress := search.repeats > search.steps // Late replies cause some repeats too.
-	if isStep && search.steps >= longSearchSteps && !losesProgress {
+// recordBacktrackRequest adds an AppendEntries request to the backtracking of its receiver.
+func (m *model) recordBacktrackRequest(s sentMessage) {
+	b := &m.replicas[s.to].backtracking
+	isStep := b.addRequest(s.Term, s.Prev.Index)
+	losesProgress := b.repeats > b.steps
+	if isStep && b.steps >= manyBacktrackSteps && !losesProgress {
 		m.lastBacktrack = s.event.At
 	}
 }
 
-// trackSearchReply adds a reply to the logSearch of its sender. An accepted heartbeat does not end the search, because
+// recordBacktrackReply adds a reply to the backtracking of its sender. An accepted heartbeat does not end that, because
 // it may name any entry, or none.
-func (m *model) trackSearchReply(s sentMessage) {
-	search := &m.replicas[s.from].search
+func (m *model) recordBacktrackReply(s sentMessage) {
+	b := &m.replicas[s.from].backtracking
 	isOneWay := s.event.Message.Request == nil
 	switch {
 	case !s.Yes:
-		search.hasRejected = true
+		b.hasRejected = true
 	case isOneWay && s.Match > 0, s.request != nil && len(s.request.Entries) > 0:
-		*search = logSearch{}
+		*b = backtracking{}
 	}
 }
 
-// LastBacktrack returns when a leader last took a step in a long search for the entry at which a follower's log
-// matches its own, or 0. Steps do not count while the search consists mostly of repeats.
+// LastBacktrack returns when a leader last took one of many steps back through a follower's log, or 0. Steps do not
+// count while the leader mostly repeats earlier ones.
 func (c *Checker) LastBacktrack() (at time.Duration) {
 	for _, m := range c.models {
 		at = max(at, m.lastBacktrack)
 	}
 	return at
+}
+
+// MayHideBacktracking reports whether a running replica is so far behind that its leader may need many steps, and
+// [Checker.LastBacktrack] would miss them because AppendEntries or its replies cannot be decoded.
+func (c *Checker) MayHideBacktracking() bool {
+	r := &c.readability
+	undecoded := r.unread&^r.seen | r.unclear
+	isDecoded := r.seen&appendRequests != 0 && undecoded&appendReplies == 0
+	return !isDecoded && slices.ContainsFunc(c.safety.replicas, func(in instance) bool {
+		return !in.down && c.safety.highest-in.position.Index >= manyBacktrackSteps
+	})
 }

@@ -40,21 +40,20 @@ func TestDeadlineAllowsForBacktracking(t *testing.T) {
 	)
 	for name, test := range map[string]struct {
 		steps        int // how often the leader goes back
-		restartAfter int // the number of heartbeats after which a new term restarts the search; 0 means never
+		restartAfter int // the number of heartbeats after which a new leader starts over; 0 means never
 		isReliable   bool
 		hasBadLink   bool
 		isRole       bool
 		want         time.Duration
-		wantWarning  bool
 	}{
-		"a search that goes on": {steps: logLength, want: 3 * timeout, wantWarning: true},
-		"short terms":           {steps: logLength, restartAfter: 5, want: 3 * timeout, wantWarning: true},
-		"a search that stalls":  {steps: 30, want: timeout + 30*heartbeat},
-		"a short search":        {steps: 15, want: timeout},
-		"the same request":      {want: timeout},
-		"a reliable network":    {steps: logLength, isReliable: true, want: 2 * timeout},
-		"a link with a fault":   {steps: logLength, hasBadLink: true, want: 2 * timeout},
-		"an election":           {steps: logLength, isRole: true, want: timeout},
+		"endless steps":       {steps: logLength, want: 3 * timeout},
+		"short terms":         {steps: logLength, restartAfter: 5, want: 3 * timeout},
+		"steps that end late": {steps: 70, want: 2 * timeout},
+		"steps that end soon": {steps: 30, want: timeout},
+		"the same request":    {want: timeout},
+		"a reliable network":  {steps: logLength, isReliable: true, want: 2 * timeout},
+		"a link with a fault": {steps: logLength, hasBadLink: true, want: 3 * timeout},
+		"an election":         {steps: logLength, isRole: true, want: timeout},
 	} {
 		var total time.Duration
 		var warnings []*rules.Failure
@@ -81,21 +80,62 @@ func TestDeadlineAllowsForBacktracking(t *testing.T) {
 			warnings = s.observer.Warnings()
 		})
 		require.Equal(t, test.want, total.Round(time.Second), name)
-		require.Equal(t, test.wantWarning, len(warnings) > 0, name)
+		require.Equal(t, test.want > timeout, len(warnings) > 0, "%s: each extension is a warning", name)
 	}
 }
 
-func TestLeaderThatKeepsRestartingItsSearchMakesNoProgress(t *testing.T) {
-	const logLength = 1000
-	var lastStep time.Duration
-	runIdle(t, func(s *Sim) {
-		s.Sleep(time.Second)
-		for depth := range 40 { // Each attempt gets one step further than the last.
-			for n := range depth {
-				observeHeartbeat(s, 1, logLength-n, false)
+func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
+	const timeout = 10 * time.Second
+	for name, test := range map[string]struct {
+		network   labrpc.Conditions
+		backlog   int // the number of entries that no replica has applied
+		isDecoded bool
+		want      time.Duration
+	}{
+		"a long backlog":     {network: labrpc.Unreliable, backlog: 100, want: 3 * timeout},
+		"a short backlog":    {network: labrpc.Unreliable, backlog: 5, want: timeout},
+		"a reliable network": {network: labrpc.Reliable, backlog: 100, want: timeout},
+		"decoded messages":   {network: labrpc.Unreliable, backlog: 100, isDecoded: true, want: timeout},
+	} {
+		var total time.Duration
+		runIdle(t, func(s *Sim) {
+			s.SetNetwork(test.network)
+			s.Record(trace.Starting, 0, trace.Event{Text: "x"})
+			s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: test.backlog, Term: 1})
+			if test.isDecoded {
+				observeHeartbeat(s, 1, test.backlog, false)
 			}
-		}
-		lastStep = rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
-	})
-	require.Zero(t, lastStep)
+
+			deadline := s.NewDeadline(timeout)
+			deadline.Await(func() bool { return false })
+			total = deadline.Total()
+		})
+		require.Equal(t, test.want, total.Round(time.Second), name)
+	}
+}
+
+func TestWhichBacktrackingIsProgress(t *testing.T) {
+	const logLength = 1000
+	for name, test := range map[string]struct {
+		steps   int
+		setback int // how many steps the leader repeats before each new one, at most
+		want    bool
+	}{
+		"many steps":      {steps: 40, want: true},
+		"few steps":       {steps: 15},
+		"late rejections": {steps: 40, setback: 4, want: true},
+		"starting over":   {steps: 40, setback: logLength},
+	} {
+		var lastStep time.Duration
+		runIdle(t, func(s *Sim) {
+			s.Sleep(time.Second)
+			for depth := range test.steps {
+				for n := max(0, depth-test.setback); n <= depth; n++ {
+					observeHeartbeat(s, 1, logLength-n, false)
+				}
+			}
+			lastStep = rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
+		})
+		require.Equal(t, test.want, lastStep > 0, name)
+	}
 }

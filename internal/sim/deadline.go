@@ -4,7 +4,7 @@ import "time"
 
 // A Deadline bounds a wait for something that every correct cluster does eventually, so missing it violates liveness.
 // Unlike a plain timeout, it starts over with each chunk of a snapshot, and once for each other cause that can explain
-// the delay: slow links, lost messages and a long log search. See chunks.go, congestion.go and backtracking.go.
+// the delay: slow links, lost messages and backtracking. See chunks.go, congestion.go and backtracking.go.
 //
 // A Deadline belongs to one goroutine of the scenario.
 type Deadline struct {
@@ -13,8 +13,8 @@ type Deadline struct {
 	timeout time.Duration // as first requested
 	end     time.Duration // at least begin+timeout; never decreases
 
-	isForRole        bool // see NewRoleDeadline
-	hasAllowedSearch bool // see allowForBacktracking
+	isForRole              bool // see NewRoleDeadline
+	hasAllowedBacktracking bool // see allowForBacktracking
 }
 
 // NewDeadline returns a deadline that is a timeout from now.
@@ -33,7 +33,7 @@ func (s *Sim) NewRoleDeadline(timeout time.Duration) *Deadline {
 
 // Left returns the remaining time, which is not positive if the deadline was missed. When the time is up, Left makes
 // the links and disks of a congested cluster fast, or ends the message loss that hinders a backtracking leader. It then
-// grants the timeout again, as it does after a long log search.
+// grants the timeout again, as it does once for backtracking on a reliable network.
 func (d *Deadline) Left() time.Duration {
 	now := d.sim.Now()
 	if now >= d.end {

@@ -39,7 +39,7 @@ func (s *Sim) SetNetwork(c labrpc.Conditions) {
 
 // setAllLinks sets the conditions of all links, without counting that as a fault.
 func (s *Sim) setAllLinks(c labrpc.Conditions) {
-	s.loss.isUniform.Store(c.Loss > 0)
+	s.loss.recordNetwork(c)
 	s.net.SetConditions(c)
 }
 
@@ -53,8 +53,9 @@ func (s *Sim) SetLink(from, to int, c labrpc.Conditions) {
 		text += fmt.Sprintf(", late %.0f%% by up to %v", 100*c.Late, c.LateBy)
 	}
 	s.setConditions(fault{kind: "link", nodes: []int{from, to}, text: text}, c, func(c labrpc.Conditions) {
-		s.loss.isUniform.Store(false)
-		s.net.Link(from, to).SetConditions(c)
+		link := s.net.Link(from, to)
+		s.loss.recordLink(link, c)
+		link.SetConditions(c)
 	})
 }
 
