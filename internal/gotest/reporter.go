@@ -16,7 +16,7 @@ type reporter struct {
 
 	skipped string // why no seed runs
 	ran     int    // the number of seeds that have run
-	failed  int    // the number of those with a failure, even if it is excused
+	failed  int    // the number of those that fail the test, which warnings and known issues do not
 }
 
 func (*reporter) Command(r driver.Replay) string { return replayCommand(r) }
@@ -39,10 +39,8 @@ func (r *reporter) Report(line results.Line, text string) {
 // reportRun describes a run only with -v. Otherwise the causes at the end are the whole output.
 func (r *reporter) reportRun(run results.Run, text string) {
 	r.ran++
-	if run.Failure != nil {
-		r.failed++
-	}
 	if run.Failed() {
+		r.failed++
 		r.t.Attr("raftcheck.property", string(run.Failure.Property))
 		r.t.Attr("raftcheck.seed", fmt.Sprint(run.Seed))
 		r.t.Attr("raftcheck.replay", run.Replay)

@@ -302,6 +302,9 @@ func TestOnlyEfficientImplementationsFailForCosts(t *testing.T) {
 		require.Contains(t, out, "does not count: performance warning")
 		require.Contains(t, out, "pounds: 3, want at most 2")
 
+		out, _ = runTests(t, "Costs", append(flags, "-child.wasteful", "-raft.seeds=2")...)
+		require.Contains(t, out, "0 of 2 seeds failed")
+
 		_, passed = runTests(t, "Fails", append(flags, "-child.wasteful")...)
 		require.False(t, passed)
 	}
