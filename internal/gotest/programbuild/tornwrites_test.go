@@ -277,6 +277,13 @@ func TestTornRecords(t *testing.T) {
 			}
 		})
 	}
+	t.Run("a dynamic quorum leaves both checks incomplete", func(t *testing.T) {
+		p := correct
+		p.DynamicQuorum = true
+		r := storeRun{servers: 3, seed: 1, steps: probeTornWrites}.on(t, p)
+		require.Nil(t, r.Failure)
+		require.Subset(t, r.Guarantees, map[string]int{"sync-before-ack": 0, "torn-writes": 0})
+	})
 	t.Run("a late fsync is not blamed on recovery", func(t *testing.T) {
 		r := storeRun{servers: 3, seed: 4, steps: probeTornWrites}.on(t, withEnv("SYNC_LATE=1"))
 		requireFailure(t, r, rules.Linearizability, "must finish the fsync before it acknowledges")
