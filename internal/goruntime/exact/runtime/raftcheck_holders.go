@@ -8,7 +8,8 @@ import (
 )
 
 // A lockHolder says which goroutine has locked a mutex of package sync last, and where. It is not in the mutex,
-// because programs depend on the size of a mutex. It exists only while the mutex has users.
+// because programs depend on the size of a mutex. It exists while the mutex has users, so it outlives a mutex that is
+// freed while locked.
 type lockHolder struct {
 	goroutine uint64     // 0 for a goroutine outside of bubbles
 	at        [4]uintptr // callers of Lock; zero if no goroutine has locked the mutex at this address
