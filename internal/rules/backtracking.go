@@ -66,8 +66,8 @@ func (m *model) recordBacktrackRequest(s sentMessage) {
 	}
 }
 
-// recordBacktrackReply adds a reply to the backtracking of its sender. An accepted heartbeat does not end that, because
-// it may name any entry, or none.
+// recordBacktrackReply adds a reply to the backtracking of its sender. An accepted heartbeat does not count as the end,
+// because it may name any entry, or none.
 func (m *model) recordBacktrackReply(s sentMessage) {
 	b := &m.replicas[s.from].backtracking
 	isOneWay := s.event.Message.Request == nil
@@ -88,13 +88,22 @@ func (c *Checker) LastBacktrack() (at time.Duration) {
 	return at
 }
 
-// MayHideBacktracking reports whether a running replica is so far behind that its leader may need many steps, and
-// [Checker.LastBacktrack] would miss them because AppendEntries or its replies cannot be decoded.
-func (c *Checker) MayHideBacktracking() bool {
-	r := &c.readability
-	undecoded := r.unread&^r.seen | r.unclear
-	isDecoded := r.seen&appendRequests != 0 && undecoded&appendReplies == 0
-	return !isDecoded && slices.ContainsFunc(c.safety.replicas, func(in instance) bool {
-		return !in.down && c.safety.highest-in.position.Index >= manyBacktrackSteps
+// MayHideBacktracking reports whether [Checker.LastBacktrack] may have missed many steps, because AppendEntries or its
+// replies could not be decoded. One of the given replicas must have applied much less than leaders have accepted. The
+// result is false for a service, which shows neither.
+func (c *Checker) MayHideBacktracking(replicas []int) bool {
+	if c.safety == nil || !c.readability.missesAppending() {
+		return false
+	}
+	return slices.ContainsFunc(replicas, func(i int) bool {
+		return c.safety.highest-c.safety.replicas[i].position.Index >= manyBacktrackSteps
 	})
+}
+
+// missesAppending reports whether AppendEntries requests or replies may have been sent but not decoded.
+func (r *readability) missesAppending() bool {
+	if r.seen&appendRequests != 0 { // Other requests that were not decoded are then of another kind.
+		return r.unclear&appendReplies != 0 || r.unread&appendReplies != 0 && r.seen&appendReplies == 0
+	}
+	return r.unread&appendRequests != 0 || r.sawOther
 }

@@ -12,16 +12,16 @@ import (
 // A leader may backtrack by one entry per heartbeat (§5.3). The timeout for a commit allows for doing that once on a
 // reliable network. No timeout is enough on a lossy one, because lost heartbeats cause elections, and each new leader
 // starts over. A leader may also take as long again to send the entries. Such a Raft is slow but correct, so a
-// [Deadline] that expires during backtracking gives a performance warning and starts over: once when it ends the
-// message loss, and once more on a reliable network. A cluster that stays stalled after that violates liveness.
+// [Deadline] that expires after backtracking gives a performance warning, and is extended at most twice: when the
+// simulator ends the message loss, and for sending the entries. A cluster that stays stalled then violates liveness.
 
 // messageLoss is the state of the network that endMessageLoss needs.
 type messageLoss struct {
 	mu sync.Mutex
 	// isOn means that the conditions of [Sim.SetNetwork] lose messages.
 	isOn bool
-	// ownConditions has the links that [Sim.SetLink] has changed since then.
-	ownConditions map[*labrpc.Link]labrpc.Conditions
+	// ownLinks has the links that [Sim.SetLink] has changed since the last SetNetwork. It is only kept while isOn.
+	ownLinks map[*labrpc.Link]bool
 	// endedAt is when endMessageLoss was last called, or 0.
 	endedAt time.Duration
 }
@@ -30,14 +30,14 @@ func (l *messageLoss) recordNetwork(c labrpc.Conditions) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.isOn = c.Loss > 0
-	l.ownConditions = map[*labrpc.Link]labrpc.Conditions{}
+	l.ownLinks = map[*labrpc.Link]bool{}
 }
 
-func (l *messageLoss) recordLink(link *labrpc.Link, c labrpc.Conditions) {
+func (l *messageLoss) recordLink(link *labrpc.Link) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.isOn {
-		l.ownConditions[link] = c
+		l.ownLinks[link] = true
 	}
 }
 
@@ -50,57 +50,66 @@ func (l *messageLoss) state() (isOn bool, endedAt time.Duration) {
 // allowForBacktracking extends an expired deadline if backtracking explains the delay.
 func (d *Deadline) allowForBacktracking() {
 	s := d.sim
+	now := s.Now()
 	isLossy, lossEndedAt := s.loss.state()
 	d.end = max(d.end, lossEndedAt+d.timeout) // A concurrent wait may have ended the loss.
-	if s.Now() < d.end || d.hasAllowedBacktracking || s.HasEnded() {
+	if now < d.end || s.HasEnded() {
 		return
 	}
 
+	lastStep := rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
 	wasLossy := isLossy || lossEndedAt > d.begin
-	isSeen := rules.Ask(s.observer, (*rules.Checker).LastBacktrack) > s.Now()-d.timeout/2
-	mayBeHidden := wasLossy && rules.Ask(s.observer, (*rules.Checker).MayHideBacktracking)
-	if !isSeen && !mayBeHidden {
-		return
+	mayBeHidden := wasLossy && s.mayHideBacktracking()
+	if mayBeHidden {
+		lastStep = now
 	}
 
-	s.warnOfBacktracking(s.Now()-d.begin, wasLossy, isSeen)
-	d.end = s.Now() + d.timeout
-	if isLossy {
+	var help string
+	switch {
+	case isLossy && now-lastStep < d.timeout/2:
 		s.endMessageLoss()
+		d.end = now + d.timeout
+		help = "turned off the network's random message loss"
+	case now-lastStep < d.timeout && !d.hasTimeForEntries:
+		d.hasTimeForEntries = true
+		d.end = lastStep + d.timeout
+		help = fmt.Sprintf("allowed another %v", rounded(d.end-now))
+	default:
 		return
 	}
-	s.Note("the cluster gets another %v to repair its logs", rounded(d.timeout))
-	d.hasAllowedBacktracking = true
+
+	s.Note("the time is up, but raftcheck has %s", help)
+	what := fmt.Sprintf("the cluster stalled for %v, so raftcheck %s", rounded(now-d.begin), help)
+	s.warn(s.Failure(rules.Efficiency, what, describeBacktracking(mayBeHidden)))
 }
 
-// warnOfBacktracking records a warning, which the result only shows if the cluster recovers.
-func (s *Sim) warnOfBacktracking(stall time.Duration, wasLossy, isSeen bool) {
-	what := fmt.Sprintf("the cluster stalled for %v", rounded(stall))
-	if isSeen {
-		what += " while its leaders lowered nextIndex step by step"
-	}
-	if wasLossy {
-		what += ", and recovered only after raftcheck had stopped dropping messages"
-	}
-
-	advice := "a leader needs fewer steps if it skips a whole term after each rejection (§5.3)"
-	if !isSeen {
-		advice = "raftcheck cannot decode your AppendEntries messages, so it cannot tell whether the leaders were " +
-			"stuck or were lowering nextIndex too slowly"
-	}
-	s.warn(s.Failure(rules.Efficiency, what, advice))
+// mayHideBacktracking is [rules.Checker.MayHideBacktracking] for the connected nodes.
+func (s *Sim) mayHideBacktracking() bool {
+	connected := s.AllConnected()
+	return rules.Ask(s.observer, func(c *rules.Checker) bool { return c.MayHideBacktracking(connected) })
 }
 
-// endMessageLoss makes all links reliable, except those to which the scenario has given conditions of their own.
+func describeBacktracking(mayBeHidden bool) string {
+	if mayBeHidden {
+		return "raftcheck could not decode all AppendEntries requests and replies, so it cannot tell whether the " +
+			"leaders were stuck or were lowering nextIndex too slowly"
+	}
+	return "the leaders lowered nextIndex in many steps. Check that a leader retries as soon as it gets a rejection, " +
+		"and that it skips a whole term each time (§5.3)"
+}
+
+// endMessageLoss makes the links between the nodes reliable, except those that have conditions of their own.
 func (s *Sim) endMessageLoss() {
-	s.Note("the network is reliable from now on, to let the cluster repair its logs")
-
 	s.loss.mu.Lock()
 	defer s.loss.mu.Unlock()
 	s.loss.isOn = false
 	s.loss.endedAt = s.Now()
-	s.net.SetConditions(labrpc.Reliable)
-	for link, c := range s.loss.ownConditions {
-		link.SetConditions(c)
+
+	for from := range s.nodes {
+		for to := range s.nodes {
+			if link := s.net.Link(from, to); !s.loss.ownLinks[link] {
+				link.SetConditions(labrpc.Reliable)
+			}
+		}
 	}
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"math"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,10 +24,15 @@ func observeHeartbeat(s *Sim, term, prev int, isAccepted bool) {
 		Kind: raftiface.MessageAppendEntriesReply, Term: term, Yes: isAccepted,
 	}}
 
+	observe(s, trace.Sent, 0, request)
+	observe(s, trace.Delivered, 0, request)
+	observe(s, trace.Sent, 1, reply)
+}
+
+// observe shows the observer a message between nodes 0 and 1.
+func observe(s *Sim, kind trace.Kind, from int, m *trace.Message) {
 	rules.Ask(s.observer, func(c *rules.Checker) bool {
-		c.Check(trace.Event{At: s.Now(), Kind: trace.Sent, From: 0, To: 1, Message: request})
-		c.Check(trace.Event{At: s.Now(), Kind: trace.Delivered, From: 0, To: 1, Message: request})
-		c.Check(trace.Event{At: s.Now(), Kind: trace.Sent, From: 1, To: 0, Message: reply})
+		c.Check(trace.Event{At: s.Now(), Kind: kind, From: from, To: 1 - from, Message: m})
 		return true
 	})
 }
@@ -49,7 +55,7 @@ func TestDeadlineAllowsForBacktracking(t *testing.T) {
 		"endless steps":       {steps: logLength, want: 3 * timeout},
 		"short terms":         {steps: logLength, restartAfter: 5, want: 3 * timeout},
 		"steps that end late": {steps: 70, want: 2 * timeout},
-		"steps that end soon": {steps: 30, want: timeout},
+		"steps that end soon": {steps: 30, want: timeout + 30*heartbeat},
 		"the same request":    {want: timeout},
 		"a reliable network":  {steps: logLength, isReliable: true, want: 2 * timeout},
 		"a link with a fault": {steps: logLength, hasBadLink: true, want: 3 * timeout},
@@ -80,38 +86,87 @@ func TestDeadlineAllowsForBacktracking(t *testing.T) {
 			warnings = s.observer.Warnings()
 		})
 		require.Equal(t, test.want, total.Round(time.Second), name)
-		require.Equal(t, test.want > timeout, len(warnings) > 0, "%s: each extension is a warning", name)
+		extensions := int((test.want - 1) / timeout)
+		require.Len(t, warnings, extensions, name)
 	}
 }
 
 func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 	const timeout = 10 * time.Second
+	opaque := &trace.Message{Method: "Raft.Step"}
+	request := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 1}}
+	opaqueReply := &trace.Message{Request: request}
+
 	for name, test := range map[string]struct {
-		network   labrpc.Conditions
-		backlog   int // the number of entries that no replica has applied
-		isDecoded bool
-		want      time.Duration
+		sent         []*trace.Message
+		backlog      int // the number of entries that no replica has applied
+		isReliable   bool
+		isService    bool
+		wantExtended bool
 	}{
-		"a long backlog":     {network: labrpc.Unreliable, backlog: 100, want: 3 * timeout},
-		"a short backlog":    {network: labrpc.Unreliable, backlog: 5, want: timeout},
-		"a reliable network": {network: labrpc.Reliable, backlog: 100, want: timeout},
-		"decoded messages":   {network: labrpc.Unreliable, backlog: 100, isDecoded: true, want: timeout},
+		"opaque requests":    {sent: []*trace.Message{opaque}, backlog: 100, wantExtended: true},
+		"opaque replies":     {sent: []*trace.Message{request, opaqueReply}, backlog: 100, wantExtended: true},
+		"decoded messages":   {sent: []*trace.Message{request}, backlog: 100},
+		"no messages":        {backlog: 100},
+		"a short backlog":    {sent: []*trace.Message{opaque}, backlog: 5},
+		"a reliable network": {sent: []*trace.Message{opaque}, backlog: 100, isReliable: true},
+		"a service":          {sent: []*trace.Message{opaque}, isService: true},
 	} {
+		s := newIdle(func(_ *Config, system *Hooks) {
+			if test.isService {
+				system.Rules.Groups = [][]int{{0, 1, 2}}
+			}
+		})
 		var total time.Duration
-		runIdle(t, func(s *Sim) {
-			s.SetNetwork(test.network)
-			s.Record(trace.Starting, 0, trace.Event{Text: "x"})
-			s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: test.backlog, Term: 1})
-			if test.isDecoded {
-				observeHeartbeat(s, 1, test.backlog, false)
+		result := s.Run(t, func() {
+			if !test.isReliable {
+				s.SetNetwork(labrpc.Unreliable)
+			}
+			if !test.isService {
+				s.Record(trace.Starting, 0, trace.Event{Text: "x"})
+				s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: test.backlog, Term: 1})
+			}
+			for from, m := range test.sent {
+				observe(s, trace.Sent, from, m)
 			}
 
 			deadline := s.NewDeadline(timeout)
 			deadline.Await(func() bool { return false })
-			total = deadline.Total()
+			total = deadline.Total().Round(time.Second)
 		})
-		require.Equal(t, test.want, total.Round(time.Second), name)
+
+		if !test.wantExtended {
+			require.Equal(t, timeout, total, name)
+			continue
+		}
+		require.Equal(t, 3*timeout, total, name)
+		require.Contains(t, result.Failure.String(), "could not decode all AppendEntries", name)
 	}
+}
+
+func TestEndOfMessageLossKeepsTheFaultsOfSingleLinks(t *testing.T) {
+	var sender *labrpc.Node
+	s := newIdle(func(_ *Config, system *Hooks) {
+		system.Boot = func(in *Instance) (crashed, kill func()) {
+			if in.Node == 0 {
+				sender = in.Net
+			}
+			return nil, nil
+		}
+	})
+
+	var arrived [3]atomic.Bool
+	s.Run(t, func() {
+		s.SetNetwork(labrpc.Conditions{Loss: 1})
+		s.SetLink(0, 2, labrpc.Conditions{Loss: 1})
+		s.endMessageLoss()
+		for _, to := range []int{1, 2} {
+			sender.Transmit(to, &trace.Message{}, func() { arrived[to].Store(true) })
+		}
+		s.Sleep(time.Second)
+	})
+	require.True(t, arrived[1].Load())
+	require.False(t, arrived[2].Load())
 }
 
 func TestWhichBacktrackingIsProgress(t *testing.T) {

@@ -13,8 +13,8 @@ type Deadline struct {
 	timeout time.Duration // as first requested
 	end     time.Duration // at least begin+timeout; never decreases
 
-	isForRole              bool // see NewRoleDeadline
-	hasAllowedBacktracking bool // see allowForBacktracking
+	isForRole         bool // see NewRoleDeadline
+	hasTimeForEntries bool // see allowForBacktracking
 }
 
 // NewDeadline returns a deadline that is a timeout from now.
@@ -33,7 +33,7 @@ func (s *Sim) NewRoleDeadline(timeout time.Duration) *Deadline {
 
 // Left returns the remaining time, which is not positive if the deadline was missed. When the time is up, Left makes
 // the links and disks of a congested cluster fast, or ends the message loss that hinders a backtracking leader. It then
-// grants the timeout again, as it does once for backtracking on a reliable network.
+// grants the timeout again, as it does once for the entries that follow the backtracking.
 func (d *Deadline) Left() time.Duration {
 	now := d.sim.Now()
 	if now >= d.end {

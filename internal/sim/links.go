@@ -54,7 +54,7 @@ func (s *Sim) SetLink(from, to int, c labrpc.Conditions) {
 	}
 	s.setConditions(fault{kind: "link", nodes: []int{from, to}, text: text}, c, func(c labrpc.Conditions) {
 		link := s.net.Link(from, to)
-		s.loss.recordLink(link, c)
+		s.loss.recordLink(link)
 		link.SetConditions(c)
 	})
 }
