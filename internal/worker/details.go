@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
@@ -44,19 +45,15 @@ func (e Execution) files() map[string][]byte {
 		files[runfile.TraceName] = events.Bytes()
 	}
 	if len(e.Result.History) > 0 {
-		var history bytes.Buffer
-		e.Result.History.Write(&history)
-		files[runfile.HistoryName] = history.Bytes()
+		history, err := encodeHistory(e.Result.History)
+		addFile(files, runfile.HistoryName, history, err)
 	}
 	if e.Run.Failure != nil && e.Run.Failure.Detail != "" {
 		files[runfile.StacksName] = []byte(e.Run.Failure.Detail)
 	}
 	if e.Result.Archive != nil {
-		if archive, err := e.Result.Archive(); err == nil {
-			files[runfile.DiskName] = archive
-		} else {
-			files[runfile.TraceName] = fmt.Appendf(files[runfile.TraceName], "no %s: %v\n", runfile.DiskName, err)
-		}
+		archive, err := e.Result.Archive()
+		addFile(files, runfile.DiskName, archive, err)
 	}
 	if lines := e.Result.Lines(); len(lines) > 0 {
 		var log bytes.Buffer
@@ -66,6 +63,38 @@ func (e Execution) files() map[string][]byte {
 		files[runfile.LogName] = log.Bytes()
 	}
 	return files
+}
+
+// addFile adds a file, or says at the end of the trace why it could not be made.
+func addFile(files map[string][]byte, name string, content []byte, err error) {
+	if err != nil {
+		files[runfile.TraceName] = fmt.Appendf(files[runfile.TraceName], "no %s: %v\n", name, err)
+		return
+	}
+	files[name] = content
+}
+
+// maxHistoryMiB limits the values in a saved history. All reads of a large value may share its memory during the run,
+// but each has its own copy in the file, which can add up to gigabytes.
+const maxHistoryMiB = 64
+
+// encodeHistory returns the content of history.jsonl. It never returns a part of the history, because that could be
+// linearizable although the whole is not.
+func encodeHistory(h checker.History) ([]byte, error) {
+	var size int
+	for _, op := range h {
+		size += len(op.Input.Value) + len(op.Input.Expect) + len(op.Output.Value)
+		for _, change := range op.Changes {
+			size += len(change.Value)
+		}
+	}
+	if mib := float64(size) / (1 << 20); mib > maxHistoryMiB {
+		return nil, fmt.Errorf("its values would take %.1f MiB, and the limit is %d MiB", mib, maxHistoryMiB)
+	}
+
+	var file bytes.Buffer
+	err := h.Write(&file)
+	return file.Bytes(), err
 }
 
 // writeEvent writes an event of trace.txt. The content of a message, which only a replay has, gets its own line.
