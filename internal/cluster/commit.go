@@ -114,7 +114,7 @@ func (c *Cluster) Timeout() time.Duration {
 // per heartbeat.
 func (c *Cluster) lag() time.Duration {
 	highest := rules.Ask(c.Observer(), (*rules.Checker).HighestIndex)
-	return time.Duration(highest-c.minApplied(highest)) * c.Heartbeat()
+	return time.Duration(highest-c.minApplied(highest)) * c.BacktrackInterval()
 }
 
 // minApplied returns the index that the slowest connected replica has applied, but at most limit.
@@ -347,13 +347,20 @@ func (c *Cluster) WaitApplied(p Proposal, n int, within time.Duration) (applied 
 
 // CheckApplied waits until n replicas have applied a proposal.
 func (c *Cluster) CheckApplied(p Proposal, n int) {
-	timeout := c.Timeout()
-	applied := c.WaitApplied(p, n, timeout)
-	if !applied {
-		c.Fail(c.livenessProperty(p), sim.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
-			"was not applied by %d replicas within %v",
-			p.Index, p.Replica, p.Term, n, timeout), "applied up to: "+c.describeApplied())
+	deadline := c.NewDeadline(c.Timeout())
+	var applied bool
+	deadline.Await(func() bool {
+		same, other := c.isCommitted(p)
+		applied = same && c.appliedOn(p.Index) >= n
+		return applied || other
+	})
+	if applied {
+		return
 	}
+
+	c.Fail(c.livenessProperty(p), sim.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
+		"was not applied by %d replicas within %v",
+		p.Index, p.Replica, p.Term, n, deadline.Total()), "applied up to: "+c.describeApplied())
 }
 
 // CheckNotApplied checks that no replica applies a proposal within the time.

@@ -51,10 +51,11 @@ type election struct {
 
 // A peerActivity records how a replica has treated one of its peers.
 type peerActivity struct {
-	ignored  int             // consecutive requests from the peer with a stale term that got no message in return
-	rejected rejectionStreak // the peer's requests that the replica has rejected as follower
-	acked    Entry           // the latest term and highest index of the acknowledgements that have reached the peer
-	skipped  silence         // how long the replica, as leader, has sent nothing to the peer
+	ignored   int             // consecutive requests from the peer with a stale term that got no message in return
+	rejected  rejectionStreak // the peer's requests that the replica has rejected as follower
+	acked     Entry           // the latest term and highest index of the acknowledgements that have reached the peer
+	skipped   silence         // how long the replica, as leader, has sent nothing to the peer
+	requested leaderRequest   // the replica's latest request to the peer as leader
 }
 
 // A rejectionStreak summarizes replication to a follower since it last accepted entries in the leader's current term.

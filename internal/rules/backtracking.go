@@ -1,8 +1,11 @@
 package rules
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // manyBacktrackSteps is the number of steps after which backtracking can explain a delay.
@@ -22,8 +25,8 @@ type backtracking struct {
 	tried   map[int]bool // by PrevLogIndex
 	highest int          // the highest key of tried
 	latest  int          // the PrevLogIndex of the latest request
-	// hasStartedOver means that PrevLogIndex was back at highest when it last rose. A late rejection can also raise it,
-	// but only by the steps that the leader has taken in the meantime.
+	// hasStartedOver means that the latest increase of PrevLogIndex took it back to highest. A late rejection can also
+	// increase it, but only by the steps that the leader has taken in the meantime.
 	hasStartedOver bool
 }
 
@@ -89,21 +92,50 @@ func (c *Checker) LastBacktrack() (at time.Duration) {
 }
 
 // MayHideBacktracking reports whether [Checker.LastBacktrack] may have missed many steps, because AppendEntries or its
-// replies could not be decoded. One of the given replicas must have applied much less than leaders have accepted. The
-// result is false for a service, which shows neither.
+// replies could not be decoded, and one of the given replicas is far behind the latest leader. The result is false for
+// a service, whose log indexes are not visible.
 func (c *Checker) MayHideBacktracking(replicas []int) bool {
 	if c.safety == nil || !c.readability.missesAppending() {
 		return false
 	}
+
+	byTerm := func(a, b instance) int { return cmp.Compare(a.highest.Term, b.highest.Term) }
+	leader := slices.MaxFunc(c.safety.replicas, byTerm)
 	return slices.ContainsFunc(replicas, func(i int) bool {
-		return c.safety.highest-c.safety.replicas[i].position.Index >= manyBacktrackSteps
+		return leader.highest.Index-c.safety.replicas[i].position.Index >= manyBacktrackSteps
 	})
 }
 
 // missesAppending reports whether AppendEntries requests or replies may have been sent but not decoded.
 func (r *readability) missesAppending() bool {
 	if r.seen&appendRequests != 0 { // Other requests that were not decoded are then of another kind.
-		return r.unclear&appendReplies != 0 || r.unread&appendReplies != 0 && r.seen&appendReplies == 0
+		missesSomeReplies := r.unclear&appendReplies != 0
+		missesAllReplies := r.unread&appendReplies != 0 && r.seen&appendReplies == 0
+		return missesSomeReplies || missesAllReplies
 	}
 	return r.unread&appendRequests != 0 || r.sawOther
 }
+
+// A leaderRequest is a request of any kind that a leader has sent. The zero value means that there was none.
+type leaderRequest struct {
+	state State // of the sender
+	at    time.Duration
+}
+
+// measureRequestGap records a request for [Checker.LongestRequestGap].
+func (m *model) measureRequestGap(e trace.Event) {
+	state := m.shown[e.From]
+	if !state.Leader {
+		return
+	}
+
+	latest := &m.replicas[e.From].peers[e.To].requested
+	if latest.state == state {
+		m.longestRequestGap = max(m.longestRequestGap, e.At-latest.at)
+	}
+	*latest = leaderRequest{state: state, at: e.At}
+}
+
+// LongestRequestGap returns the longest time between two requests of a leader to a follower within a term, or 0. Unlike
+// [Checker.Heartbeat], it needs neither decoded messages nor an idle leader, but faults can make it too long.
+func (c *Checker) LongestRequestGap() time.Duration { return c.models[0].longestRequestGap }

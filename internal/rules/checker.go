@@ -192,6 +192,7 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 	sender.peers[e.To].ignored = 0 // Any message counts as an answer.
 	if e.Message.Request == nil {
 		sender.requestedAt = e.At
+		m.measureRequestGap(e)
 		if e.Message.Raft == nil {
 			sender.peers[e.To].skipped.unread++
 			sender.peers[e.To].skipped.method = e.Message.Method

@@ -37,6 +37,8 @@ type model struct {
 
 	// heartbeat is the shortest time between two equal heartbeats to a follower, or 0.
 	heartbeat time.Duration
+	// longestRequestGap is this cluster's value for [Checker.LongestRequestGap].
+	longestRequestGap time.Duration
 	// lastBacktrack is this cluster's value for [Checker.LastBacktrack].
 	lastBacktrack time.Duration
 	// slowestLeader is the longest time from an election to the first message of its leader, or 0.

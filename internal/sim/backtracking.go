@@ -12,8 +12,18 @@ import (
 // A leader may backtrack by one entry per heartbeat (§5.3). The timeout for a commit allows for doing that once on a
 // reliable network. No timeout is enough on a lossy one, because lost heartbeats cause elections, and each new leader
 // starts over. A leader may also take as long again to send the entries. Such a Raft is slow but correct, so a
-// [Deadline] that expires after backtracking gives a performance warning, and is extended at most twice: when the
-// simulator ends the message loss, and for sending the entries. A cluster that stays stalled then violates liveness.
+// [Deadline] that expires after backtracking gives a performance warning, and is extended for two reasons: when the
+// simulator ends the message loss, and once for sending the entries. A cluster that stays stalled violates liveness.
+
+// BacktrackInterval returns how long a leader may take for one step back. This is [Sim.Heartbeat] if that is declared
+// or measured, and otherwise an estimate from the gaps between the leader's requests.
+func (s *Sim) BacktrackInterval() time.Duration {
+	if s.config.Implementation.Timing.Heartbeat > 0 || rules.Ask(s.observer, (*rules.Checker).Heartbeat) > 0 {
+		return s.Heartbeat()
+	}
+	gap := rules.Ask(s.observer, (*rules.Checker).LongestRequestGap)
+	return s.clampHeartbeat(gap.Round(time.Millisecond))
+}
 
 // messageLoss is the state of the network that endMessageLoss needs.
 type messageLoss struct {
@@ -64,22 +74,24 @@ func (d *Deadline) allowForBacktracking() {
 		lastStep = now
 	}
 
-	var help string
+	isStillBacktracking := now-lastStep < d.timeout/2 // Elections can interrupt it for a while.
+	mayBeSending := now-lastStep < d.timeout
+
+	var action string
 	switch {
-	case isLossy && now-lastStep < d.timeout/2:
+	case isLossy && isStillBacktracking:
 		s.endMessageLoss()
 		d.end = now + d.timeout
-		help = "turned off the network's random message loss"
-	case now-lastStep < d.timeout && !d.hasTimeForEntries:
-		d.hasTimeForEntries = true
+		action = "turned off the network's random faults between the replicas"
+	case mayBeSending && !d.wasExtendedForEntries:
+		d.wasExtendedForEntries = true
 		d.end = lastStep + d.timeout
-		help = fmt.Sprintf("allowed another %v", rounded(d.end-now))
+		action = fmt.Sprintf("allowed another %v", rounded(d.end-now))
 	default:
 		return
 	}
 
-	s.Note("the time is up, but raftcheck has %s", help)
-	what := fmt.Sprintf("the cluster stalled for %v, so raftcheck %s", rounded(now-d.begin), help)
+	what := fmt.Sprintf("a timeout expired after %v, so raftcheck %s", rounded(now-d.begin), action)
 	s.warn(s.Failure(rules.Efficiency, what, describeBacktracking(mayBeHidden)))
 }
 
@@ -100,6 +112,8 @@ func describeBacktracking(mayBeHidden bool) string {
 
 // endMessageLoss makes the links between the nodes reliable, except those that have conditions of their own.
 func (s *Sim) endMessageLoss() {
+	s.Note("network: no more random faults between the replicas, to let the cluster recover")
+
 	s.loss.mu.Lock()
 	defer s.loss.mu.Unlock()
 	s.loss.isOn = false

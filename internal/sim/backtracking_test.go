@@ -86,7 +86,7 @@ func TestDeadlineAllowsForBacktracking(t *testing.T) {
 			warnings = s.observer.Warnings()
 		})
 		require.Equal(t, test.want, total.Round(time.Second), name)
-		extensions := int((test.want - 1) / timeout)
+		extensions := int((test.want - 1) / timeout) // Each one adds at most a timeout.
 		require.Len(t, warnings, extensions, name)
 	}
 }
@@ -102,6 +102,7 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 		backlog      int // the number of entries that no replica has applied
 		isReliable   bool
 		isService    bool
+		isReplaced   bool // A later leader has a short log.
 		wantExtended bool
 	}{
 		"opaque requests":    {sent: []*trace.Message{opaque}, backlog: 100, wantExtended: true},
@@ -110,6 +111,7 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 		"no messages":        {backlog: 100},
 		"a short backlog":    {sent: []*trace.Message{opaque}, backlog: 5},
 		"a reliable network": {sent: []*trace.Message{opaque}, backlog: 100, isReliable: true},
+		"a replaced backlog": {sent: []*trace.Message{opaque}, backlog: 100, isReplaced: true},
 		"a service":          {sent: []*trace.Message{opaque}, isService: true},
 	} {
 		s := newIdle(func(_ *Config, system *Hooks) {
@@ -125,6 +127,10 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 			if !test.isService {
 				s.Record(trace.Starting, 0, trace.Event{Text: "x"})
 				s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: test.backlog, Term: 1})
+			}
+			if test.isReplaced {
+				s.Record(trace.Starting, 1, trace.Event{Text: "y"})
+				s.Record(trace.Accepted, 1, trace.Event{Text: "y", Index: 1, Term: 2})
 			}
 			for from, m := range test.sent {
 				observe(s, trace.Sent, from, m)
@@ -192,5 +198,29 @@ func TestWhichBacktrackingIsProgress(t *testing.T) {
 			lastStep = rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
 		})
 		require.Equal(t, test.want, lastStep > 0, name)
+	}
+}
+
+func TestBacktrackIntervalNeedsNoDecodedMessages(t *testing.T) {
+	const ms = time.Millisecond
+	for name, test := range map[string]struct {
+		isLeader  bool
+		gap, want time.Duration
+	}{
+		"a slow leader": {isLeader: true, gap: 300 * ms, want: 300 * ms},
+		"a fast leader": {isLeader: true, gap: 20 * ms, want: raftiface.DefaultHeartbeat},
+		"a long pause":  {isLeader: true, gap: time.Minute, want: 500 * ms},
+		"a candidate":   {gap: 300 * ms, want: raftiface.DefaultHeartbeat},
+	} {
+		var got time.Duration
+		runIdle(t, func(s *Sim) {
+			s.Record(trace.Shown, 0, trace.Event{Term: 1, Leader: test.isLeader})
+			for range 2 {
+				s.Sleep(test.gap)
+				observe(s, trace.Sent, 0, &trace.Message{Method: "Raft.Step"})
+			}
+			got = s.BacktrackInterval()
+		})
+		require.Equal(t, test.want, got, name)
 	}
 }

@@ -13,8 +13,8 @@ type Deadline struct {
 	timeout time.Duration // as first requested
 	end     time.Duration // at least begin+timeout; never decreases
 
-	isForRole         bool // see NewRoleDeadline
-	hasTimeForEntries bool // see allowForBacktracking
+	isForRole             bool // see NewRoleDeadline
+	wasExtendedForEntries bool // see allowForBacktracking
 }
 
 // NewDeadline returns a deadline that is a timeout from now.

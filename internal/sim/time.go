@@ -43,7 +43,12 @@ func (s *Sim) Heartbeat() time.Duration {
 	if s.config.Implementation.Timing.Heartbeat > 0 {
 		return s.timing.Heartbeat
 	}
-	return max(s.timing.Heartbeat, min(rules.Ask(s.observer, (*rules.Checker).Heartbeat), s.timing.Election/10))
+	return s.clampHeartbeat(rules.Ask(s.observer, (*rules.Checker).Heartbeat))
+}
+
+// clampHeartbeat limits a measured heartbeat interval to the range from the default to a tenth of an election.
+func (s *Sim) clampHeartbeat(measured time.Duration) time.Duration {
+	return max(s.timing.Heartbeat, min(measured, s.timing.Election/10))
 }
 
 // Sleep lets virtual time pass.
