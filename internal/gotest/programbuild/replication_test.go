@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -86,9 +89,37 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 			"Program.ReplicationFactor is 1, so availability was checked with at most 0 of 3 servers down")
 	})
 	t.Run("a server only forwards after its restart", func(t *testing.T) {
-		requireFailure(t, run(t, "leaves", 0, "Restarts"), rules.EqualCopies, "copy on server 2")
-		requireFailure(t, run(t, "leaves", 0, "PowerLosses"), rules.ServiceLiveness,
-			`while servers \[[01]\] were unavailable`)
+		const lostQuorum = `while servers \[[01]\] were unavailable`
+		requireFailure(t, run(t, "leaves", 0, "PowerLosses"), rules.ServiceLiveness, lostQuorum)
+
+		// A probe compares the copies of fresh keys, but the faults of a scenario may keep all of those from being
+		// written. The server's absence then shows when the quorum needs it.
+		r := run(t, "leaves", 0, "Restarts")
+		hasFreshKey := slices.ContainsFunc(r.History, func(op checker.Operation) bool {
+			return strings.HasPrefix(op.Input.Key, "once-") && op.Output.Value != ""
+		})
+		if hasFreshKey {
+			requireFailure(t, r, rules.EqualCopies, "copy on server 2")
+		} else {
+			requireFailure(t, r, rules.ServiceLiveness, lostQuorum)
+		}
+	})
+	t.Run("the next probe finds a write that a restarted server has not stored", func(t *testing.T) {
+		p := built
+		p.Args = func(n programiface.Node) []string {
+			return append([]string{"leaves", fmt.Sprint(n.Number)}, n.Hosts...)
+		}
+		passedProbe := false
+		r := storeRun{servers: 3, seed: 1, steps: func(c *programs.Programs) {
+			c.Kill(2)
+			c.Probe(nil)
+			c.Write(1)
+			c.Sleep(time.Second)
+			c.Probe(nil)
+			passedProbe = true
+		}}.on(t, p)
+		requireFailure(t, r, rules.EqualCopies, "copy on server 2")
+		require.False(t, passedProbe)
 	})
 	t.Run("most writes are refused", func(t *testing.T) {
 		requireFailure(t, run(t, "refuses", 0, "NoFaults"), rules.ServiceLiveness, "accepted 5 writes in a row")
