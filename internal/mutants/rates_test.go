@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"flag"
+	"math"
 	"os"
 	"slices"
 	"sync"
@@ -31,7 +32,10 @@ const (
 	trials = 5
 	// trialDistance separates the first seeds of the trials. It is more than any scenario's default number of seeds.
 	trialDistance = 1000
-	// maxDrop is how far a rate may fall below the recorded one by chance.
+	// preciseTrials replaces trials for a scenario that has missed its bug. Five trials would give a rate of zero for
+	// one in 32 of the bugs that are caught half of the time.
+	preciseTrials = 25
+	// maxDrop is how far a rate may fall below the recorded one by chance. Rates range from 0 to trials.
 	maxDrop = 3
 )
 
@@ -62,19 +66,35 @@ func TestRates(t *testing.T) {
 			require.NoError(t, p.err)
 			for _, form := range p.forms() {
 				t.Run(constructors[form.needs], func(t *testing.T) {
-					caught := measureRate(t, binary, form, cmp.Or(*scenariosFlag, p.scenario), isCatch)
-					recorded.check(t, form, caught)
+					scenarios := cmp.Or(*scenariosFlag, p.scenario)
+					rate := estimateRate(recorded.canFail(form), func(first, end int) int {
+						return countCatches(t, binary, form, scenarios, first, end, isCatch)
+					})
+					recorded.check(t, form, rate)
 				})
 			}
 		})
 	}
 }
 
-// measureRate returns in how many trials the scenarios catch a bug with their default numbers of seeds.
-func measureRate(t *testing.T, binary string, p *patch, scenarios string, catches func(results.Run) bool) (caught int) {
+// estimateRate returns how many of five trials catch a bug on average. If isPrecise is set, more than one miss leads
+// to further trials, all of which count. count runs the trials from first up to, but not including, end.
+func estimateRate(isPrecise bool, count func(first, end int) (caught int)) float64 {
+	caught := count(0, trials)
+	if !isPrecise || caught >= trials-1 {
+		return float64(caught)
+	}
+	caught += count(trials, preciseTrials)
+	return float64(caught*trials) / preciseTrials
+}
+
+// countCatches returns in how many trials the scenarios catch a bug with their default numbers of seeds.
+func countCatches(
+	t *testing.T, binary string, p *patch, scenarios string, first, end int, catches func(results.Run) bool,
+) (caught int) {
 	var runs int
 	var cpu time.Duration
-	for trial := range trials {
+	for trial := first; trial < end; trial++ {
 		r, took := run(t, binary, p, scenarios, *seedFlag+trial*trialDistance, defaultSeeds,
 			"-raft.isolate", "-raft.procs=1", "-test.failfast", efficient(p.isPerformanceBug()))
 		require.NotEmpty(t, r.Runs, "no scenario ran for %q", scenarios)
@@ -86,7 +106,7 @@ func measureRate(t *testing.T, binary string, p *patch, scenarios string, catche
 	}
 
 	t.Logf("%s: %s caught it in %d of %d trials (%d runs, %.1f CPU seconds)",
-		p.key(), scenarios, caught, trials, runs, cpu.Seconds())
+		p.key(), scenarios, caught, end-first, runs, cpu.Seconds())
 	return caught
 }
 
@@ -107,24 +127,46 @@ func readRates(t *testing.T) *recordedRates {
 	return r
 }
 
+// canFail reports whether check compares the rate of a patch with a recorded one that is high enough to fail the test.
+func (r *recordedRates) canFail(p *patch) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return *scenariosFlag == "" && r.caught[p.key()] > maxDrop
+}
+
 // check compares a rate with the recorded one, or records it if -update is set.
-func (r *recordedRates) check(t *testing.T, p *patch, caught int) {
+func (r *recordedRates) check(t *testing.T, p *patch, rate float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	switch before, isRecorded := r.caught[p.key()]; {
 	case *updateFlag:
-		r.caught[p.key()] = caught
+		r.caught[p.key()] = int(math.Round(rate))
 		content, err := json.MarshalIndent(r.caught, "", "\t")
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(ratesFile, append(content, '\n'), 0o666))
 	case *scenariosFlag != "", *patchesFlag != "": // No rates are recorded for these.
 	case !isRecorded:
 		t.Errorf("%s has no rate for %q; record it with -update", ratesFile, p.key())
-	case before-caught > maxDrop:
-		t.Errorf("%s catches the bug in %d of %d trials, but %s has %d: %s",
-			p.scenario, caught, trials, ratesFile, before, p.what)
+	case float64(before)-rate > maxDrop:
+		t.Errorf("%s catches the bug in %.1f of %d trials on average, but %s has %d: %s",
+			p.scenario, rate, trials, ratesFile, before, p.what)
 	}
+}
+
+func TestEstimateRateCountsAllTrials(t *testing.T) {
+	catching := func(early, late int) func(first, end int) int {
+		return func(first, _ int) int {
+			if first == 0 {
+				return early
+			}
+			return late
+		}
+	}
+	require.Equal(t, 2.0, estimateRate(true, catching(0, 10)), "an unlucky start")
+	require.Equal(t, 0.6, estimateRate(true, catching(2, 1)), "a lucky start")
+	require.Equal(t, 5.0, estimateRate(true, catching(5, 0)))
+	require.Equal(t, 2.0, estimateRate(false, catching(2, 20)))
 }
 
 func TestOnlyVerdictsCountAsCaught(t *testing.T) {

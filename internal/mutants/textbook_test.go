@@ -94,7 +94,7 @@ func TestTextbookBugs(t *testing.T) {
 }
 
 func testTextbookBug(t *testing.T, binary string, p *patch) {
-	caught := measureRate(t, binary, p, p.scenario, func(run results.Run) bool {
+	caught := countCatches(t, binary, p, p.scenario, 0, trials, func(run results.Run) bool {
 		counts := isTextbookCatch(run, p.property)
 		if run.Failure != nil && !counts {
 			t.Logf("%s, seed %d does not count: %v", run.Name(), run.Seed, run.Failure)
