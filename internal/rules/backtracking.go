@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -98,11 +97,8 @@ func (c *Checker) MayHideBacktracking(replicas []int) bool {
 	if c.safety == nil || !c.readability.missesAppending() {
 		return false
 	}
-
-	byTerm := func(a, b instance) int { return cmp.Compare(a.highest.Term, b.highest.Term) }
-	leader := slices.MaxFunc(c.safety.replicas, byTerm)
 	return slices.ContainsFunc(replicas, func(i int) bool {
-		return leader.highest.Index-c.safety.replicas[i].position.Index >= manyBacktrackSteps
+		return c.safety.logEnd.Index-c.safety.replicas[i].position.Index >= manyBacktrackSteps
 	})
 }
 
@@ -123,19 +119,19 @@ type leaderRequest struct {
 }
 
 // measureRequestGap records a request for [Checker.LongestRequestGap].
-func (m *model) measureRequestGap(e trace.Event) {
+func (m *model) measureRequestGap(e trace.Event, lastFault time.Duration) {
 	state := m.shown[e.From]
 	if !state.Leader {
 		return
 	}
 
 	latest := &m.replicas[e.From].peers[e.To].requested
-	if latest.state == state {
+	if latest.state == state && latest.at > lastFault {
 		m.longestRequestGap = max(m.longestRequestGap, e.At-latest.at)
 	}
 	*latest = leaderRequest{state: state, at: e.At}
 }
 
 // LongestRequestGap returns the longest time between two requests of a leader to a follower within a term, or 0. Unlike
-// [Checker.Heartbeat], it needs neither decoded messages nor an idle leader, but faults can make it too long.
+// [Checker.Heartbeat], it needs neither decoded messages nor an idle leader. Gaps that span a fault do not count.
 func (c *Checker) LongestRequestGap() time.Duration { return c.models[0].longestRequestGap }

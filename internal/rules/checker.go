@@ -54,6 +54,7 @@ type Checker struct {
 	config         Config
 	shown          []State        // by replica, the latest result of GetState
 	firstMessageAt time.Duration  // when the first message was sent
+	lastFaultAt    time.Duration  // the time of the latest fault, or of the end of a goroutine's delay
 	safety         *safetyChecker // nil for a service
 	models         []*model       // by replica, that of its cluster
 
@@ -178,6 +179,9 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 	}
 
 	c.trackChanges(e)
+	if e.Kind == trace.Fault || e.Kind == trace.Stalled {
+		c.lastFaultAt = e.At
+	}
 	if e.From < 0 { // The event belongs to no replica.
 		return nil
 	}
@@ -192,7 +196,7 @@ func (c *Checker) Check(e trace.Event) *InvalidMessage {
 	sender.peers[e.To].ignored = 0 // Any message counts as an answer.
 	if e.Message.Request == nil {
 		sender.requestedAt = e.At
-		m.measureRequestGap(e)
+		m.measureRequestGap(e, c.lastFaultAt)
 		if e.Message.Raft == nil {
 			sender.peers[e.To].skipped.unread++
 			sender.peers[e.To].skipped.method = e.Message.Method

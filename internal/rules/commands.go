@@ -63,6 +63,9 @@ func (s *safetyChecker) recordStart(e trace.Event) {
 		e.Leader = true
 		c.accepted = append(c.accepted, e)
 		s.highest = max(s.highest, e.Index)
+		if e.Term > s.logEnd.Term || (e.Term == s.logEnd.Term && e.Index > s.logEnd.Index) {
+			s.logEnd = Entry{Index: e.Index, Term: e.Term}
+		}
 		if !r.down && call.At >= r.start { // After a crash during the call, the entry may never have existed.
 			s.checkAccepted(r, call, e)
 		}

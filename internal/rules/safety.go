@@ -87,6 +87,7 @@ type safetyChecker struct {
 	accepted map[Entry]trace.Event // the first command for which Start returned this index and term
 	lowest   map[int]trace.Event   // by term, the command with the lowest index that Start returned
 	highest  int                   // the highest index that Start has returned
+	logEnd   Entry                 // the last entry that Start has returned in the latest term
 
 	applied   map[int]trace.Event // by index, the first command or configuration that a replica applied there
 	commits   int                 // number of indexes at which a command was applied

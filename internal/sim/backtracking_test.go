@@ -128,6 +128,8 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 				s.Record(trace.Starting, 0, trace.Event{Text: "x"})
 				s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: test.backlog, Term: 1})
 			}
+			s.Crash(0) // The backlog outlives the leader that has accepted it.
+			s.Restart(0)
 			if test.isReplaced {
 				s.Record(trace.Starting, 1, trace.Event{Text: "y"})
 				s.Record(trace.Accepted, 1, trace.Event{Text: "y", Index: 1, Term: 2})
@@ -205,17 +207,22 @@ func TestBacktrackIntervalNeedsNoDecodedMessages(t *testing.T) {
 	const ms = time.Millisecond
 	for name, test := range map[string]struct {
 		isLeader  bool
+		isPaused  bool
 		gap, want time.Duration
 	}{
 		"a slow leader": {isLeader: true, gap: 300 * ms, want: 300 * ms},
 		"a fast leader": {isLeader: true, gap: 20 * ms, want: raftiface.DefaultHeartbeat},
-		"a long pause":  {isLeader: true, gap: time.Minute, want: 500 * ms},
+		"a pause":       {isLeader: true, isPaused: true, gap: time.Second, want: raftiface.DefaultHeartbeat},
+		"a silence":     {isLeader: true, gap: time.Minute, want: 500 * ms},
 		"a candidate":   {gap: 300 * ms, want: raftiface.DefaultHeartbeat},
 	} {
 		var got time.Duration
 		runIdle(t, func(s *Sim) {
 			s.Record(trace.Shown, 0, trace.Event{Term: 1, Leader: test.isLeader})
 			for range 2 {
+				if test.isPaused {
+					s.Pause(0, test.gap)
+				}
 				s.Sleep(test.gap)
 				observe(s, trace.Sent, 0, &trace.Message{Method: "Raft.Step"})
 			}
