@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/programs"
+	"github.com/raftcheck/raftcheck/internal/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/schedule"
@@ -96,7 +96,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		// written. The server's absence then shows when the quorum needs it.
 		r := run(t, "leaves", 0, "Restarts")
 		hasFreshKey := slices.ContainsFunc(r.History, func(op checker.Operation) bool {
-			return strings.HasPrefix(op.Input.Key, "once-") && op.Output.Value != ""
+			return workload.IsFreshKey(op.Input.Key) && op.Input.Kind == checker.Put && op.Outcome == checker.Done
 		})
 		if hasFreshKey {
 			requireFailure(t, r, rules.EqualCopies, "copy on server 2")
