@@ -127,7 +127,7 @@ func readRates(t *testing.T) *recordedRates {
 	return r
 }
 
-// canFail reports whether check compares the rate of a patch with a recorded one that is high enough to fail the test.
+// canFail reports whether a patch's recorded rate exceeds maxDrop. Recorded rates do not apply with -scenarios.
 func (r *recordedRates) canFail(p *patch) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -165,7 +165,8 @@ func TestEstimateRateCountsAllTrials(t *testing.T) {
 	}
 	require.Equal(t, 2.0, estimateRate(true, catching(0, 10)), "an unlucky start")
 	require.Equal(t, 0.6, estimateRate(true, catching(2, 1)), "a lucky start")
-	require.Equal(t, 5.0, estimateRate(true, catching(5, 0)))
+	require.Equal(t, 0.6, estimateRate(true, catching(3, 0)), "two misses")
+	require.Equal(t, 4.0, estimateRate(true, catching(4, 0)), "one miss")
 	require.Equal(t, 2.0, estimateRate(false, catching(2, 20)))
 }
 

@@ -112,7 +112,7 @@ func (r *readability) missesAppending() bool {
 	return r.unread&appendRequests != 0 || r.sawOther
 }
 
-// A leaderRequest is a request of any kind that a leader has sent. The zero value means that there was none.
+// A leaderRequest records when a leader sent a request, decoded or not. The zero value means none.
 type leaderRequest struct {
 	state State // of the sender
 	at    time.Duration
@@ -133,5 +133,6 @@ func (m *model) measureRequestGap(e trace.Event, lastFault time.Duration) {
 }
 
 // LongestRequestGap returns the longest time between two requests of a leader to a follower within a term, or 0. Unlike
-// [Checker.Heartbeat], it needs neither decoded messages nor an idle leader. Gaps that span a fault do not count.
+// [Checker.Heartbeat], it needs neither decoded messages nor an idle leader. A gap does not count if a fault begins
+// in it.
 func (c *Checker) LongestRequestGap() time.Duration { return c.models[0].longestRequestGap }

@@ -15,8 +15,8 @@ import (
 // [Deadline] that expires after backtracking gives a performance warning, and is extended for two reasons: when the
 // simulator ends the message loss, and once for sending the entries. A cluster that stays stalled violates liveness.
 
-// BacktrackInterval returns how long a leader may take for one step back. This is [Sim.Heartbeat] if that is declared
-// or measured, and otherwise an estimate from the gaps between the leader's requests.
+// BacktrackInterval returns the time allowed per nextIndex decrement: the declared or measured heartbeat interval, or
+// else an estimate from the gaps between the leader's requests.
 func (s *Sim) BacktrackInterval() time.Duration {
 	if s.config.Implementation.Timing.Heartbeat > 0 || rules.Ask(s.observer, (*rules.Checker).Heartbeat) > 0 {
 		return s.Heartbeat()
@@ -110,7 +110,7 @@ func describeBacktracking(mayBeHidden bool) string {
 		"and that it skips a whole term each time (§5.3)"
 }
 
-// endMessageLoss makes the links between the nodes reliable, except those that have conditions of their own.
+// endMessageLoss makes the links between the nodes reliable, except those configured by [Sim.SetLink].
 func (s *Sim) endMessageLoss() {
 	s.Note("network: no more random faults between the replicas, to let the cluster recover")
 

@@ -103,6 +103,7 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 		isReliable   bool
 		isService    bool
 		isReplaced   bool // A later leader has a short log.
+		isRestarted  bool // The leader restarts after accepting the entries.
 		wantExtended bool
 	}{
 		"opaque requests":    {sent: []*trace.Message{opaque}, backlog: 100, wantExtended: true},
@@ -112,6 +113,7 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 		"a short backlog":    {sent: []*trace.Message{opaque}, backlog: 5},
 		"a reliable network": {sent: []*trace.Message{opaque}, backlog: 100, isReliable: true},
 		"a replaced backlog": {sent: []*trace.Message{opaque}, backlog: 100, isReplaced: true},
+		"a restarted leader": {sent: []*trace.Message{opaque}, backlog: 100, isRestarted: true, wantExtended: true},
 		"a service":          {sent: []*trace.Message{opaque}, isService: true},
 	} {
 		s := newIdle(func(_ *Config, system *Hooks) {
@@ -128,8 +130,10 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 				s.Record(trace.Starting, 0, trace.Event{Text: "x"})
 				s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: test.backlog, Term: 1})
 			}
-			s.Crash(0) // The backlog outlives the leader that has accepted it.
-			s.Restart(0)
+			if test.isRestarted {
+				s.Crash(0)
+				s.Restart(0)
+			}
 			if test.isReplaced {
 				s.Record(trace.Starting, 1, trace.Event{Text: "y"})
 				s.Record(trace.Accepted, 1, trace.Event{Text: "y", Index: 1, Term: 2})

@@ -91,6 +91,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	t.Run("a server only forwards after its restart", func(t *testing.T) {
 		const lostQuorum = `while servers \[[01]\] were unavailable`
 		requireFailure(t, run(t, "leaves", 0, "PowerLosses"), rules.ServiceLiveness, lostQuorum)
+		requireFailure(t, runWith(t, built, "leaves", "Restarts", 3), rules.EqualCopies, "copy on server 2")
 
 		// A probe compares the copies of fresh keys, but the faults of a scenario may keep all of those from being
 		// written. The server's absence then shows when the quorum needs it.
@@ -109,17 +110,18 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 		p.Args = func(n programiface.Node) []string {
 			return append([]string{"leaves", fmt.Sprint(n.Number)}, n.Hosts...)
 		}
-		passedProbe := false
+		probes := 0
 		r := storeRun{servers: 3, seed: 1, steps: func(c *programs.Programs) {
 			c.Kill(2)
 			c.Probe(nil)
+			probes++
 			c.Write(1)
 			c.Sleep(time.Second)
 			c.Probe(nil)
-			passedProbe = true
+			probes++
 		}}.on(t, p)
 		requireFailure(t, r, rules.EqualCopies, "copy on server 2")
-		require.False(t, passedProbe)
+		require.Equal(t, 1, probes, "the number of probes that have passed")
 	})
 	t.Run("most writes are refused", func(t *testing.T) {
 		requireFailure(t, run(t, "refuses", 0, "NoFaults"), rules.ServiceLiveness, "accepted 5 writes in a row")
