@@ -93,7 +93,8 @@ const (
 	NoSanitizerReport Property = "Sanitizer Report"
 	// ClientError means that the user's client of a program has ended, is silent, or has written an invalid reply.
 	ClientError Property = "Client Error"
-	// Undecided means that the linearizability checker, Porcupine, ran out of time. It never counts as a pass.
+	// Undecided means that Porcupine ran out of time, or that messages which could not be decoded hide the reason for a
+	// missed deadline. It never counts as a pass.
 	Undecided        Property = "Undecided"
 	ElectionLiveness Property = "Election Liveness"
 	CommitLiveness   Property = "Commit Liveness"
@@ -247,7 +248,7 @@ var properties = map[Property]struct {
 	ResourceLimit:     {NoVerdict, "the run needed more time or memory than raftcheck allows; the code may be correct"},
 	Unsimulated:       {NoVerdict, "the result depends on something that raftcheck does not simulate"},
 	ClientError:       {NoVerdict, "the test's client does not work, so the run says nothing about the servers"},
-	Undecided:         {NoVerdict, "Porcupine could not decide in bounded time whether the history is linearizable"},
+	Undecided:         {NoVerdict, "a check could not decide whether the run shows a bug"},
 	Expectation: {NoVerdict,
 		"after a change, the run did not go as the scenario expects; a correct Raft may do the same"},
 	UnmatchedChange: {NoVerdict, "a change matches nothing: at its time the run has no such message, fault or " +

@@ -14,6 +14,9 @@ import (
 // starts over. A leader may also take as long again to send the entries. Such a Raft is slow but correct, so a
 // [Deadline] that expires after backtracking gives a performance warning, and is extended for two reasons: when the
 // simulator ends the message loss, and once for sending the entries. A cluster that stays stalled violates liveness.
+//
+// If the messages cannot be decoded, backtracking is only one possible reason for the delay, and a bug that stalls the
+// cluster while messages are lost is another. The deadline is still extended, but a run that recovers has no verdict.
 
 // BacktrackInterval returns the time allowed per nextIndex decrement: the declared or measured heartbeat interval, or
 // else an estimate from the gaps between the leader's requests.
@@ -68,19 +71,33 @@ func (d *Deadline) allowForBacktracking() {
 	}
 
 	lastStep := rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
-	wasLossy := isLossy || lossEndedAt > d.begin
-	mayBeHidden := wasLossy && s.mayHideBacktracking()
-	if mayBeHidden {
-		lastStep = now
+	if action, ok := d.extendAfterStep(lastStep, isLossy); ok {
+		s.warn(s.Failure(rules.Efficiency, action, "the leaders lowered nextIndex in many steps. Check that a leader "+
+			"retries as soon as it gets a rejection, and that it skips a whole term each time (§5.3)"))
+		return
 	}
 
+	wasLossy := isLossy || lossEndedAt > d.begin
+	if !wasLossy || !s.mayHideBacktracking() {
+		return
+	}
+	if action, ok := d.extendAfterStep(now, isLossy); ok {
+		f := s.Failure(rules.Undecided, action, "raftcheck could not decode all AppendEntries requests and replies, "+
+			"so it cannot tell whether the leaders were stuck (a bug) or just slow to lower nextIndex (allowed)")
+		s.failures.undecided.CompareAndSwap(nil, &f)
+	}
+}
+
+// extendAfterStep extends an expired deadline if a backtracking step at the given time is recent enough, and describes
+// what it did.
+func (d *Deadline) extendAfterStep(lastStep time.Duration, isLossy bool) (action string, ok bool) {
+	now := d.sim.Now()
 	isStillBacktracking := now-lastStep < d.timeout/2 // Elections can interrupt it for a while.
 	mayBeSending := now-lastStep < d.timeout
 
-	var action string
 	switch {
 	case isLossy && isStillBacktracking:
-		s.endMessageLoss()
+		d.sim.endMessageLoss()
 		d.end = now + d.timeout
 		action = "turned off the network's random faults between the replicas"
 	case mayBeSending && !d.wasExtendedForEntries:
@@ -88,11 +105,9 @@ func (d *Deadline) allowForBacktracking() {
 		d.end = lastStep + d.timeout
 		action = fmt.Sprintf("allowed another %v", rounded(d.end-now))
 	default:
-		return
+		return "", false
 	}
-
-	what := fmt.Sprintf("a timeout expired after %v, so raftcheck %s", rounded(now-d.begin), action)
-	s.warn(s.Failure(rules.Efficiency, what, describeBacktracking(mayBeHidden)))
+	return fmt.Sprintf("a timeout expired after %v, so raftcheck %s", rounded(now-d.begin), action), true
 }
 
 // mayHideBacktracking is [rules.Checker.MayHideBacktracking] for the connected nodes.
@@ -101,13 +116,21 @@ func (s *Sim) mayHideBacktracking() bool {
 	return rules.Ask(s.observer, func(c *rules.Checker) bool { return c.MayHideBacktracking(connected) })
 }
 
-func describeBacktracking(mayBeHidden bool) string {
-	if mayBeHidden {
-		return "raftcheck could not decode all AppendEntries requests and replies, so it cannot tell whether the " +
-			"leaders were stuck or were lowering nextIndex too slowly"
+// addUndecided takes the verdict from a run that would pass only because a deadline was extended without evidence.
+func (s *Sim) addUndecided(r *rules.Result) {
+	undecided := s.failures.undecided.Load()
+	if undecided == nil {
+		return
 	}
-	return "the leaders lowered nextIndex in many steps. Check that a leader retries as soon as it gets a rejection, " +
-		"and that it skips a whole term each time (§5.3)"
+
+	switch {
+	case r.Failure == nil:
+		r.Failure = undecided
+	case r.Failure.Property.Class() != rules.Performance:
+		// Even an excused violation stays, because its bug may also have caused the delay.
+	case !s.config.Implementation.Efficient || s.IsExcused(r):
+		r.Failure = undecided
+	}
 }
 
 // endMessageLoss makes the links between the nodes reliable, except those configured by [Sim.SetLink].

@@ -152,7 +152,45 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 			continue
 		}
 		require.Equal(t, 3*timeout, total, name)
+		require.Equal(t, rules.Undecided, result.Failure.Property, name)
 		require.Contains(t, result.Failure.String(), "could not decode all AppendEntries", name)
+	}
+}
+
+func TestVerdictAfterBacktrackingThatCannotBeSeen(t *testing.T) {
+	known := func(p rules.Property) []raftiface.KnownIssue { return []raftiface.KnownIssue{{Property: string(p)}} }
+	for name, test := range map[string]struct {
+		options raftiface.Options
+		isStuck bool
+		want    rules.Property
+	}{
+		"a warning":             {want: rules.Undecided},
+		"a warning that counts": {options: raftiface.Options{Efficient: true}, want: rules.Efficiency},
+		"an excused warning": {
+			options: raftiface.Options{Efficient: true, Known: known(rules.Efficiency)}, want: rules.Undecided,
+		},
+		"a violation": {isStuck: true, want: rules.CommitLiveness},
+		"an excused violation": {
+			options: raftiface.Options{Known: known(rules.CommitLiveness)}, isStuck: true, want: rules.CommitLiveness,
+		},
+	} {
+		s := newIdle(func(config *Config, _ *Hooks) { config.Implementation.Options = test.options })
+		result := s.Run(t, func() {
+			s.WarnIfAbove("messages", 2, 1)
+			s.SetNetwork(labrpc.Unreliable)
+			s.Record(trace.Starting, 0, trace.Event{Text: "x"})
+			s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: 100, Term: 1})
+			observe(s, trace.Sent, 0, &trace.Message{Method: "Raft.Step"})
+
+			hasRecovered := s.Eventually(10*time.Second, func() bool {
+				isLossy, _ := s.loss.state()
+				return !isLossy && !test.isStuck
+			})
+			if !hasRecovered {
+				s.Fail(rules.CommitLiveness, "no command was applied")
+			}
+		})
+		require.Equal(t, test.want, result.Failure.Property, name)
 	}
 }
 

@@ -14,7 +14,7 @@ type Deadline struct {
 	end     time.Duration // at least begin+timeout; never decreases
 
 	isForRole             bool // see NewRoleDeadline
-	wasExtendedForEntries bool // see allowForBacktracking
+	wasExtendedForEntries bool // see extendAfterStep
 }
 
 // NewDeadline returns a deadline that is a timeout from now.

@@ -27,6 +27,7 @@ import (
 type failures struct {
 	state      atomic.Pointer[failureState]  // of the first failure, if the Sim reported it
 	firstCrash atomic.Pointer[rules.Failure] // a panic, an exit or a broken guarantee, also after another failure
+	undecided  atomic.Pointer[rules.Failure] // the first delay that may or may not be a bug; see backtracking.go
 	lastLine   atomic.Pointer[trace.Event]   // that a node printed
 }
 

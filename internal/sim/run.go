@@ -52,6 +52,7 @@ func (s *Sim) Run(t *testing.T, scenario func()) *rules.Result {
 	}
 
 	s.addWarnings(r)
+	s.addUndecided(r)
 
 	if r.Failure != nil {
 		r.Failure = s.Explain(r)
