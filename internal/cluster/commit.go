@@ -275,10 +275,22 @@ func (c *Cluster) isCommitted(p Proposal) (same, other bool) {
 	return there == p.text, there != "" && there != p.text
 }
 
+// isApplied reports whether n members have applied the command of a proposal.
+func (c *Cluster) isApplied(p Proposal, n int) bool {
+	same, _ := c.isCommitted(p)
+	return same && c.appliedOn(p.Index) >= n
+}
+
+// isSettled reports whether n members have applied the command of a proposal, or another command has taken its index.
+func (c *Cluster) isSettled(p Proposal, n int) bool {
+	_, other := c.isCommitted(p)
+	return other || c.isApplied(p, n)
+}
+
 // appliedAny returns the index of a proposal that n replicas have applied, or 0.
 func (c *Cluster) appliedAny(proposals []Proposal, n int) (index int) {
 	for _, p := range proposals {
-		if same, _ := c.isCommitted(p); same && c.appliedOn(p.Index) >= n {
+		if c.isApplied(p, n) {
 			return p.Index
 		}
 	}
@@ -337,30 +349,25 @@ func (c *Cluster) describeApplied() string {
 // WaitApplied waits until n replicas have applied a proposal, and reports whether they did within
 // the time. It returns false as soon as another command was applied at the index.
 func (c *Cluster) WaitApplied(p Proposal, n int, within time.Duration) (applied bool) {
-	c.Until(within, func() bool {
-		same, other := c.isCommitted(p)
-		applied = same && c.appliedOn(p.Index) >= n
-		return applied || other
-	})
-	return applied
+	c.Until(within, func() bool { return c.isSettled(p, n) })
+	return c.isApplied(p, n)
 }
 
 // CheckApplied waits until n replicas have applied a proposal.
 func (c *Cluster) CheckApplied(p Proposal, n int) {
 	deadline := c.NewDeadline(c.Timeout())
-	var applied bool
-	deadline.Await(func() bool {
-		same, other := c.isCommitted(p)
-		applied = same && c.appliedOn(p.Index) >= n
-		return applied || other
-	})
-	if applied {
+	isSettled := deadline.Await(func() bool { return c.isSettled(p, n) })
+	if c.isApplied(p, n) {
 		return
 	}
 
-	c.Fail(c.livenessProperty(p), sim.Sprintf("the command at index %d, which replica %d accepted in term %d, "+
-		"was not applied by %d replicas within %v",
-		p.Index, p.Replica, p.Term, n, deadline.Total()), "applied up to: "+c.describeApplied())
+	fate := sim.Sprintf("was not applied by %d replicas within %v", n, deadline.Total())
+	if isSettled {
+		fate = fmt.Sprintf("was lost: %s was applied in its place", c.committed(p.Index))
+	}
+	what := fmt.Sprintf("the command at index %d, which replica %d accepted in term %d, %s",
+		p.Index, p.Replica, p.Term, fate)
+	c.Fail(c.livenessProperty(p), what, "applied up to: "+c.describeApplied())
 }
 
 // CheckNotApplied checks that no replica applies a proposal within the time.

@@ -10,7 +10,9 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/clients"
 	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -147,6 +149,29 @@ func TestCommandIsAppliedWhileThereIsNoLeader(t *testing.T) {
 			require.Equal(t, test.index, index)
 		})
 	}
+}
+
+func TestCheckAppliedSaysThatACommandWasReplaced(t *testing.T) {
+	result := Run(t, configFor(raft.Implementation()), 0, func(c *Cluster) {
+		c.Commit(3)
+		leader := c.CheckOneLeader()
+		c.Disconnect(leader)
+		p, _ := c.Start(leader)
+		c.Commit(2)
+		c.CheckApplied(p, 2)
+	})
+	require.Equal(t, rules.CommitLiveness, result.Failure.Property, result.Failure)
+	require.Regexp(t, `was lost: .*v\d+.* was applied in its place$`, result.Failure.What[0])
+}
+
+func TestCheckAppliedExtendsItsDeadline(t *testing.T) {
+	result := runFake(t, func(c *Cluster) {
+		c.Commit(3)
+		c.SetNetwork(labrpc.Conditions{Loss: 1})
+		backlog := c.StartMany(c.CheckOneLeader(), 30)
+		c.CheckApplied(backlog[0], 3)
+	})
+	require.Equal(t, rules.Undecided, result.Failure.Property, result.Failure)
 }
 
 // snapshotOf returns a snapshot of a service that has executed one command.
