@@ -71,33 +71,21 @@ func (d *Deadline) allowForBacktracking() {
 	}
 
 	lastStep := rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
-	if action, ok := d.extendAfterStep(lastStep, isLossy); ok {
-		s.warn(s.Failure(rules.Efficiency, action, "the leaders lowered nextIndex in many steps. Check that a leader "+
-			"retries as soon as it gets a rejection, and that it skips a whole term each time (§5.3)"))
-		return
-	}
-
-	wasLossy := isLossy || lossEndedAt > d.begin
-	if !wasLossy || !s.mayHideBacktracking() {
-		return
-	}
-	if action, ok := d.extendAfterStep(now, isLossy); ok {
-		f := s.Failure(rules.Undecided, action, "raftcheck could not decode all AppendEntries requests and replies, "+
-			"so it cannot tell whether the leaders were stuck (a bug) or just slow to lower nextIndex (allowed)")
-		s.failures.undecided.CompareAndSwap(nil, &f)
-	}
-}
-
-// extendAfterStep extends an expired deadline if a backtracking step at the given time is recent enough, and describes
-// what it did.
-func (d *Deadline) extendAfterStep(lastStep time.Duration, isLossy bool) (action string, ok bool) {
-	now := d.sim.Now()
 	isStillBacktracking := now-lastStep < d.timeout/2 // Elections can interrupt it for a while.
+	wasLossy := isLossy || lossEndedAt > d.begin
+
+	isAssumed := false
+	if wasLossy && s.mayHideBacktracking() {
+		isAssumed = !isStillBacktracking
+		isStillBacktracking = true
+		lastStep = now
+	}
 	mayBeSending := now-lastStep < d.timeout
 
+	var action string
 	switch {
 	case isLossy && isStillBacktracking:
-		d.sim.endMessageLoss()
+		s.endMessageLoss()
 		d.end = now + d.timeout
 		action = "turned off the network's random faults between the replicas"
 	case mayBeSending && !d.wasExtendedForEntries:
@@ -105,9 +93,31 @@ func (d *Deadline) extendAfterStep(lastStep time.Duration, isLossy bool) (action
 		d.end = lastStep + d.timeout
 		action = fmt.Sprintf("allowed another %v", rounded(d.end-now))
 	default:
-		return "", false
+		return
 	}
-	return fmt.Sprintf("a timeout expired after %v, so raftcheck %s", rounded(now-d.begin), action), true
+
+	what := fmt.Sprintf("a timeout expired after %v, so raftcheck %s", rounded(now-d.begin), action)
+	f := s.Failure(rules.Efficiency, what, describeBacktracking(isAssumed))
+	s.warn(f) // If warnings count, the run fails whether the leaders were slow or stuck.
+	if isAssumed {
+		f.Property = rules.Undecided
+		s.failures.undecided.CompareAndSwap(nil, &f)
+	}
+}
+
+// addUndecided withholds the verdict from a run that would pass only because a deadline was extended without evidence.
+func (s *Sim) addUndecided(r *rules.Result) {
+	undecided := s.failures.undecided.Load()
+	if undecided == nil {
+		return
+	}
+
+	switch {
+	case r.Failure == nil, r.Failure.Property.Class() == rules.Performance && !s.config.Implementation.Efficient:
+		r.Failure = undecided
+	case r.Failure.Property.Class() != rules.Liveness: // Even an excused stall answers the question.
+		s.preferUnexcused(r, undecided)
+	}
 }
 
 // mayHideBacktracking is [rules.Checker.MayHideBacktracking] for the connected nodes.
@@ -116,21 +126,13 @@ func (s *Sim) mayHideBacktracking() bool {
 	return rules.Ask(s.observer, func(c *rules.Checker) bool { return c.MayHideBacktracking(connected) })
 }
 
-// addUndecided takes the verdict from a run that would pass only because a deadline was extended without evidence.
-func (s *Sim) addUndecided(r *rules.Result) {
-	undecided := s.failures.undecided.Load()
-	if undecided == nil {
-		return
+func describeBacktracking(isAssumed bool) string {
+	if isAssumed {
+		return "raftcheck could not decode all AppendEntries requests and replies, so it cannot tell whether the " +
+			"leaders were stuck or were lowering nextIndex too slowly"
 	}
-
-	switch {
-	case r.Failure == nil:
-		r.Failure = undecided
-	case r.Failure.Property.Class() != rules.Performance:
-		// Even an excused violation stays, because its bug may also have caused the delay.
-	case !s.config.Implementation.Efficient || s.IsExcused(r):
-		r.Failure = undecided
-	}
+	return "the leaders lowered nextIndex in many steps. Check that a leader retries as soon as it gets a rejection, " +
+		"and that it skips a whole term each time (§5.3)"
 }
 
 // endMessageLoss makes the links between the nodes reliable, except those configured by [Sim.SetLink].

@@ -158,36 +158,50 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 }
 
 func TestVerdictAfterBacktrackingThatCannotBeSeen(t *testing.T) {
+	const (
+		timeout   = 10 * time.Second
+		logLength = 100
+	)
 	known := func(p rules.Property) []raftiface.KnownIssue { return []raftiface.KnownIssue{{Property: string(p)}} }
 	for name, test := range map[string]struct {
-		options raftiface.Options
-		isStuck bool
-		want    rules.Property
+		options   raftiface.Options
+		seenSteps int            // how many steps are decoded, up to the end of the timeout
+		ending    rules.Property // the failure after the extension, if any
+		want      rules.Property
 	}{
-		"a warning":             {want: rules.Undecided},
+		"a recovery":            {want: rules.Undecided},
+		"some decoded steps":    {seenSteps: 30, want: rules.Efficiency},
 		"a warning that counts": {options: raftiface.Options{Efficient: true}, want: rules.Efficiency},
 		"an excused warning": {
 			options: raftiface.Options{Efficient: true, Known: known(rules.Efficiency)}, want: rules.Undecided,
 		},
-		"a violation": {isStuck: true, want: rules.CommitLiveness},
+		"a violation": {ending: rules.Claim, want: rules.Claim},
 		"an excused violation": {
-			options: raftiface.Options{Known: known(rules.CommitLiveness)}, isStuck: true, want: rules.CommitLiveness,
+			options: raftiface.Options{Known: known(rules.Claim)}, ending: rules.Claim, want: rules.Undecided,
+		},
+		"an excused stall": {
+			options: raftiface.Options{Known: known(rules.Progress)}, ending: rules.Progress, want: rules.Progress,
 		},
 	} {
 		s := newIdle(func(config *Config, _ *Hooks) { config.Implementation.Options = test.options })
 		result := s.Run(t, func() {
-			s.WarnIfAbove("messages", 2, 1)
 			s.SetNetwork(labrpc.Unreliable)
 			s.Record(trace.Starting, 0, trace.Event{Text: "x"})
-			s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: 100, Term: 1})
-			observe(s, trace.Sent, 0, &trace.Message{Method: "Raft.Step"})
+			s.Record(trace.Accepted, 0, trace.Event{Text: "x", Index: logLength, Term: 1})
+			request := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 1}}
+			observe(s, trace.Sent, 0, request)
+			observe(s, trace.Sent, 1, &trace.Message{Request: request})
 
-			hasRecovered := s.Eventually(10*time.Second, func() bool {
-				isLossy, _ := s.loss.state()
-				return !isLossy && !test.isStuck
-			})
-			if !hasRecovered {
-				s.Fail(rules.CommitLiveness, "no command was applied")
+			deadline := s.NewDeadline(timeout)
+			s.Sleep(timeout)
+			for n := range test.seenSteps {
+				observeHeartbeat(s, 1, logLength-n, false)
+			}
+			if !s.mayHideBacktracking() || deadline.Missed() {
+				s.Fail(rules.Harness, "the deadline was not extended for hidden backtracking")
+			}
+			if test.ending != "" {
+				s.Fail(test.ending, "the end")
 			}
 		})
 		require.Equal(t, test.want, result.Failure.Property, name)

@@ -14,7 +14,7 @@ type Deadline struct {
 	end     time.Duration // at least begin+timeout; never decreases
 
 	isForRole             bool // see NewRoleDeadline
-	wasExtendedForEntries bool // see extendAfterStep
+	wasExtendedForEntries bool // see allowForBacktracking
 }
 
 // NewDeadline returns a deadline that is a timeout from now.

@@ -14,6 +14,10 @@ import (
 // Causes and context appear in the order of this list, and summaries show only the first three facts of a failure. So
 // an explainer that finds the bug comes before one that finds its consequences.
 func (s *Sim) Explain(r *rules.Result) *rules.Failure {
+	if r.Failure.Property == rules.Undecided { // Naming a bug would put the run in a group with real violations.
+		return r.Failure.Explained(r.Failure.Explanation(), explainChoices(r))
+	}
+
 	var bug, cause, context rules.Explanation
 	if s.system.Explain != nil {
 		bug, cause, context = s.system.Explain(r)
