@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -16,7 +17,7 @@ import (
 // simulator ends the message loss, and once for sending the entries. A cluster that stays stalled violates liveness.
 //
 // If the messages cannot be decoded, backtracking is only one possible reason for the delay, and a bug that stalls the
-// cluster while messages are lost is another. The deadline is still extended, but a run that recovers has no verdict.
+// cluster while messages are lost is another. The deadline is still extended, but the run can no longer pass.
 
 // BacktrackInterval returns the time allowed per nextIndex decrement: the declared or measured heartbeat interval, or
 // else an estimate from the gaps between the leader's requests.
@@ -71,52 +72,81 @@ func (d *Deadline) allowForBacktracking() {
 	}
 
 	lastStep := rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
-	isStillBacktracking := now-lastStep < d.timeout/2 // Elections can interrupt it for a while.
-	wasLossy := isLossy || lossEndedAt > d.begin
-
-	isAssumed := false
-	if wasLossy && s.mayHideBacktracking() {
-		isAssumed = !isStillBacktracking
-		isStillBacktracking = true
-		lastStep = now
+	if what, ok := d.extendAfterStep(lastStep, isLossy, &d.wasExtendedForEntries); ok {
+		s.warn(s.Failure(rules.Efficiency, what, "the leaders lowered nextIndex in many steps. Check that a leader "+
+			"retries as soon as it gets a rejection, and that it skips a whole term each time (§5.3)"))
+		return
 	}
+
+	wasLossy := isLossy || lossEndedAt > d.begin
+	if wasLossy && s.mayHideBacktracking() {
+		d.assumeBacktracking(isLossy)
+	}
+	if d.undecided != nil && now >= d.end {
+		d.undecided.wasMissed.Store(true)
+	}
+}
+
+// extendAfterStep extends an expired deadline if a backtracking step at the given time is recent enough, and describes
+// what it did. It uses the flag to grant the time for sending the entries only once.
+func (d *Deadline) extendAfterStep(lastStep time.Duration, isLossy bool, wasExtended *bool) (what string, ok bool) {
+	now := d.sim.Now()
+	isStillBacktracking := now-lastStep < d.timeout/2 // Elections can interrupt it for a while.
 	mayBeSending := now-lastStep < d.timeout
 
 	var action string
 	switch {
 	case isLossy && isStillBacktracking:
-		s.endMessageLoss()
+		d.sim.endMessageLoss()
 		d.end = now + d.timeout
 		action = "turned off the network's random faults between the replicas"
-	case mayBeSending && !d.wasExtendedForEntries:
-		d.wasExtendedForEntries = true
+	case mayBeSending && !*wasExtended:
+		*wasExtended = true
 		d.end = lastStep + d.timeout
 		action = fmt.Sprintf("allowed another %v", rounded(d.end-now))
 	default:
+		return "", false
+	}
+	return fmt.Sprintf("a timeout expired after %v, so raftcheck %s", rounded(now-d.begin), action), true
+}
+
+// An undecidedDelay records that a deadline was extended without evidence of backtracking.
+type undecidedDelay struct {
+	failure   rules.Failure // of [rules.Undecided]
+	wasMissed atomic.Bool   // The extensions were not enough.
+}
+
+// assumeBacktracking extends an expired deadline as if a leader had just taken a step.
+func (d *Deadline) assumeBacktracking(isLossy bool) {
+	s := d.sim
+	what, ok := d.extendAfterStep(s.Now(), isLossy, &d.wasExtendedForHiddenEntries)
+	if !ok {
 		return
 	}
 
-	what := fmt.Sprintf("a timeout expired after %v, so raftcheck %s", rounded(now-d.begin), action)
-	f := s.Failure(rules.Efficiency, what, describeBacktracking(isAssumed))
-	s.warn(f) // If warnings count, the run fails whether the leaders were slow or stuck.
-	if isAssumed {
-		f.Property = rules.Undecided
-		s.failures.undecided.CompareAndSwap(nil, &f)
+	const why = "raftcheck could not decode all AppendEntries requests and replies, so it cannot tell whether the " +
+		"leaders were stuck or were lowering nextIndex too slowly"
+	s.warn(s.Failure(rules.Efficiency, what, why)) // If warnings count, the run fails in either case.
+	if d.undecided == nil {
+		d.undecided = &undecidedDelay{failure: s.Failure(rules.Undecided, what, why)}
+		s.failures.undecided.CompareAndSwap(nil, d.undecided)
 	}
 }
 
 // addUndecided withholds the verdict from a run that would pass only because a deadline was extended without evidence.
 func (s *Sim) addUndecided(r *rules.Result) {
-	undecided := s.failures.undecided.Load()
-	if undecided == nil {
+	delay := s.failures.undecided.Load()
+	if delay == nil {
 		return
 	}
 
 	switch {
 	case r.Failure == nil, r.Failure.Property.Class() == rules.Performance && !s.config.Implementation.Efficient:
-		r.Failure = undecided
-	case r.Failure.Property.Class() != rules.Liveness: // Even an excused stall answers the question.
-		s.preferUnexcused(r, undecided)
+		r.Failure = &delay.failure
+	case delay.wasMissed.Load() && r.Failure.Property.Class() == rules.Liveness:
+		// The cluster was stuck, which is a verdict even if a known issue excuses it.
+	default:
+		s.preferUnexcused(r, &delay.failure)
 	}
 }
 
@@ -124,15 +154,6 @@ func (s *Sim) addUndecided(r *rules.Result) {
 func (s *Sim) mayHideBacktracking() bool {
 	connected := s.AllConnected()
 	return rules.Ask(s.observer, func(c *rules.Checker) bool { return c.MayHideBacktracking(connected) })
-}
-
-func describeBacktracking(isAssumed bool) string {
-	if isAssumed {
-		return "raftcheck could not decode all AppendEntries requests and replies, so it cannot tell whether the " +
-			"leaders were stuck or were lowering nextIndex too slowly"
-	}
-	return "the leaders lowered nextIndex in many steps. Check that a leader retries as soon as it gets a rejection, " +
-		"and that it skips a whole term each time (§5.3)"
 }
 
 // endMessageLoss makes the links between the nodes reliable, except those configured by [Sim.SetLink].

@@ -166,12 +166,14 @@ func TestVerdictAfterBacktrackingThatCannotBeSeen(t *testing.T) {
 	for name, test := range map[string]struct {
 		options   raftiface.Options
 		seenSteps int            // how many steps are decoded, up to the end of the timeout
+		extra     time.Duration  // how long the cluster needs after the timeout
 		ending    rules.Property // the failure after the extension, if any
 		want      rules.Property
 	}{
-		"a recovery":            {want: rules.Undecided},
-		"some decoded steps":    {seenSteps: 30, want: rules.Efficiency},
-		"a warning that counts": {options: raftiface.Options{Efficient: true}, want: rules.Efficiency},
+		"a recovery":              {want: rules.Undecided},
+		"some decoded steps":      {seenSteps: 30, want: rules.Efficiency},
+		"more than those justify": {seenSteps: 30, extra: timeout + time.Second, want: rules.Undecided},
+		"a warning that counts":   {options: raftiface.Options{Efficient: true}, want: rules.Efficiency},
 		"an excused warning": {
 			options: raftiface.Options{Efficient: true, Known: known(rules.Efficiency)}, want: rules.Undecided,
 		},
@@ -181,6 +183,10 @@ func TestVerdictAfterBacktrackingThatCannotBeSeen(t *testing.T) {
 		},
 		"an excused stall": {
 			options: raftiface.Options{Known: known(rules.Progress)}, ending: rules.Progress, want: rules.Progress,
+			extra: time.Hour,
+		},
+		"an excused stall after the recovery": {
+			options: raftiface.Options{Known: known(rules.Progress)}, ending: rules.Progress, want: rules.Undecided,
 		},
 	} {
 		s := newIdle(func(config *Config, _ *Hooks) { config.Implementation.Options = test.options })
@@ -200,6 +206,7 @@ func TestVerdictAfterBacktrackingThatCannotBeSeen(t *testing.T) {
 			if !s.mayHideBacktracking() || deadline.Missed() {
 				s.Fail(rules.Harness, "the deadline was not extended for hidden backtracking")
 			}
+			deadline.Await(func() bool { return s.Now() >= timeout+test.extra })
 			if test.ending != "" {
 				s.Fail(test.ending, "the end")
 			}

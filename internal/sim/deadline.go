@@ -13,8 +13,10 @@ type Deadline struct {
 	timeout time.Duration // as first requested
 	end     time.Duration // at least begin+timeout; never decreases
 
-	isForRole             bool // see NewRoleDeadline
-	wasExtendedForEntries bool // see allowForBacktracking
+	isForRole                   bool            // see NewRoleDeadline
+	wasExtendedForEntries       bool            // see allowForBacktracking
+	wasExtendedForHiddenEntries bool            // see assumeBacktracking
+	undecided                   *undecidedDelay // nil until assumeBacktracking extends the deadline
 }
 
 // NewDeadline returns a deadline that is a timeout from now.

@@ -23,12 +23,12 @@ import (
 // Every failure goes through submit to the observer, which keeps the first one. Then StopIfFailed ends each
 // goroutine of the scenario when it calls a method of the Sim. After the run, explain.go adds causes and context.
 
-// failures holds what the explainers need to know about the failures of a run.
+// failures holds what is needed to choose the failure of a run, and to explain it.
 type failures struct {
-	state      atomic.Pointer[failureState]  // of the first failure, if the Sim reported it
-	firstCrash atomic.Pointer[rules.Failure] // a panic, an exit or a broken guarantee, also after another failure
-	undecided  atomic.Pointer[rules.Failure] // the first delay that may or may not be a bug; see backtracking.go
-	lastLine   atomic.Pointer[trace.Event]   // that a node printed
+	state      atomic.Pointer[failureState]   // of the first failure, if the Sim reported it
+	firstCrash atomic.Pointer[rules.Failure]  // a panic, an exit or a broken guarantee, also after another failure
+	undecided  atomic.Pointer[undecidedDelay] // the first one
+	lastLine   atomic.Pointer[trace.Event]    // that a node printed
 }
 
 // Report reports a failure that the events do not show. It may be called on any goroutine, and it returns.
