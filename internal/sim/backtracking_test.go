@@ -215,6 +215,17 @@ func TestVerdictAfterBacktrackingThatCannotBeSeen(t *testing.T) {
 	}
 }
 
+func TestUndecidedRunNamesNoBug(t *testing.T) {
+	for property, want := range map[rules.Property]string{rules.Claim: rules.ErasedSnapshot, rules.Undecided: ""} {
+		s := newIdle(func(*Config, *Hooks) {})
+		result := s.Run(t, func() {
+			s.nodes[0].storage.lostBy = "persist"
+			s.Fail(property, "the end")
+		})
+		require.Equal(t, want, result.Failure.Bug, property)
+	}
+}
+
 func TestEndOfMessageLossKeepsTheFaultsOfSingleLinks(t *testing.T) {
 	var sender *labrpc.Node
 	s := newIdle(func(_ *Config, system *Hooks) {
