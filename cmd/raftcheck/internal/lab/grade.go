@@ -214,7 +214,7 @@ func (p *part) entry(points float64) entry {
 		e.Output += fmt.Sprintf(", %d did not reach their target state", p.notReached)
 	}
 	if p.undecided > 0 {
-		e.Output += fmt.Sprintf(", %d had no verdict", p.undecided)
+		e.Output += fmt.Sprintf(", %d had no verdict and should be reviewed by hand", p.undecided)
 	}
 	if len(p.violated) > 0 {
 		e.Output += "; violated: " + strings.Join(p.violated, ", ")
