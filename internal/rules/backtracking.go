@@ -41,10 +41,12 @@ func (b *backtracking) addRequest(term, prev int) (isStep bool) {
 	}
 
 	isStep = prev < b.highest && !b.tried[prev]
+	// A jump from the end of the log is not a repeat: it may be a retry after a heartbeat that names the last entry.
+	isWalkingBack := prev == b.latest-1 || prev < b.latest && b.latest < b.highest
 	switch {
 	case prev > b.latest:
 		b.hasStartedOver = prev >= b.highest
-	case prev == b.latest-1 && b.tried[prev] && b.hasStartedOver:
+	case isWalkingBack && b.tried[prev] && b.hasStartedOver:
 		b.repeats++
 	}
 
@@ -104,12 +106,14 @@ func (c *Checker) MayHideBacktracking(replicas []int) bool {
 
 // missesAppending reports whether AppendEntries requests or replies may have been sent but not decoded.
 func (r *readability) missesAppending() bool {
-	if r.seen&appendRequests != 0 { // Other requests that were not decoded are then of another kind.
-		missesSomeReplies := r.unclear&appendReplies != 0
-		missesAllReplies := r.unread&appendReplies != 0 && r.seen&appendReplies == 0
-		return missesSomeReplies || missesAllReplies
+	// Once entries have been decoded, other requests are of another kind. Heartbeats may have an RPC of their own.
+	if !r.sawEntries && (r.unread&appendRequests != 0 || r.sawOther) {
+		return true
 	}
-	return r.unread&appendRequests != 0 || r.sawOther
+
+	missesSomeReplies := r.unclear&appendReplies != 0
+	missesAllReplies := r.unread&appendReplies != 0 && r.seen&appendReplies == 0
+	return r.seen&appendRequests != 0 && (missesSomeReplies || missesAllReplies)
 }
 
 // A leaderRequest records when a leader sent a request, decoded or not. The zero value means none.

@@ -96,6 +96,12 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 	opaque := &trace.Message{Method: "Raft.Step"}
 	request := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 1}}
 	opaqueReply := &trace.Message{Request: request}
+	reply := &trace.Message{Request: request, Raft: &raftiface.Message{
+		Kind: raftiface.MessageAppendEntriesReply, Term: 1,
+	}}
+	withEntries := &trace.Message{Raft: &raftiface.Message{
+		Kind: raftiface.MessageAppendEntries, Term: 1, Entries: []rules.Entry{{Index: 1, Term: 1}},
+	}}
 
 	for name, test := range map[string]struct {
 		sent         []*trace.Message
@@ -109,6 +115,8 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 		"opaque requests":    {sent: []*trace.Message{opaque}, backlog: 100, wantExtended: true},
 		"opaque replies":     {sent: []*trace.Message{request, opaqueReply}, backlog: 100, wantExtended: true},
 		"decoded messages":   {sent: []*trace.Message{request}, backlog: 100},
+		"only heartbeats":    {sent: []*trace.Message{request, reply, opaque}, backlog: 100, wantExtended: true},
+		"another RPC":        {sent: []*trace.Message{withEntries, reply, opaque}, backlog: 100},
 		"no messages":        {backlog: 100},
 		"a short backlog":    {sent: []*trace.Message{opaque}, backlog: 5},
 		"a reliable network": {sent: []*trace.Message{opaque}, backlog: 100, isReliable: true},
@@ -138,8 +146,8 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 				s.Record(trace.Starting, 1, trace.Event{Text: "y"})
 				s.Record(trace.Accepted, 1, trace.Event{Text: "y", Index: 1, Term: 2})
 			}
-			for from, m := range test.sent {
-				observe(s, trace.Sent, from, m)
+			for i, m := range test.sent { // Requests and replies alternate.
+				observe(s, trace.Sent, i%2, m)
 			}
 
 			deadline := s.NewDeadline(timeout)
@@ -256,19 +264,28 @@ func TestWhichBacktrackingIsProgress(t *testing.T) {
 	for name, test := range map[string]struct {
 		steps   int
 		setback int // how many steps the leader repeats before each new one, at most
+		stride  int // entries per step; 0 means 1
+		retries int // of each step, each after a heartbeat that names the last entry
 		want    bool
 	}{
-		"many steps":      {steps: 40, want: true},
-		"few steps":       {steps: 15},
-		"late rejections": {steps: 40, setback: 4, want: true},
-		"starting over":   {steps: 40, setback: logLength},
+		"many steps":                {steps: 40, want: true},
+		"few steps":                 {steps: 15},
+		"late rejections":           {steps: 40, setback: 4, want: true},
+		"starting over":             {steps: 40, setback: logLength},
+		"long steps":                {steps: 40, stride: 3, setback: 4, want: true},
+		"long steps, starting over": {steps: 40, stride: 3, setback: logLength},
+		"heartbeats in between":     {steps: 40, retries: 3, want: true},
 	} {
 		var lastStep time.Duration
 		runIdle(t, func(s *Sim) {
 			s.Sleep(time.Second)
 			for depth := range test.steps {
 				for n := max(0, depth-test.setback); n <= depth; n++ {
-					observeHeartbeat(s, 1, logLength-n, false)
+					observeHeartbeat(s, 1, logLength-n*max(1, test.stride), false)
+				}
+				for range test.retries {
+					observeHeartbeat(s, 1, logLength, false)
+					observeHeartbeat(s, 1, logLength-depth, false)
 				}
 			}
 			lastStep = rules.Ask(s.observer, (*rules.Checker).LastBacktrack)
