@@ -29,11 +29,16 @@ const (
 	maxLinesOfFact = 6
 )
 
-// Groups returns the failures that count, grouped by their likely cause. Protocol invariants that failed so often that
-// the driver turned them off come first. Causes come before likely consequences, and then groups with more scenarios
-// come first.
+// Groups returns the failures that count, grouped by their likely cause. Runs without a verdict have groups of their
+// own, after all others, so that they never stand for a violation.
 func (r *Results) Groups() []Group {
-	failed := slices.DeleteFunc(slices.Clone(r.Runs), func(run Run) bool { return !run.Failed() })
+	return slices.Concat(r.groupsOf(Run.IsViolation), r.groupsOf(Run.IsInconclusive))
+}
+
+// groupsOf groups a selection of the failed runs. Protocol invariants that failed so often that the driver turned them
+// off come first. Causes come before likely consequences, and then groups with more scenarios come first.
+func (r *Results) groupsOf(isSelected func(Run) bool) []Group {
+	failed := slices.DeleteFunc(slices.Clone(r.Runs), func(run Run) bool { return !isSelected(run) })
 	slices.SortStableFunc(failed, CompareSimplicity)
 	groups := groupByCause(failed)
 	for i := range groups {

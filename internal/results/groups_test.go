@@ -46,6 +46,17 @@ func TestOneCauseIsOneGroup(t *testing.T) {
 	}
 }
 
+func TestRunWithoutAVerdictDoesNotHideAViolation(t *testing.T) {
+	inconclusive := run("A", 1, rules.CatchUpLiveness)
+	inconclusive.Run.Failure.External = true
+	violation := run("B", 1, rules.CatchUpLiveness)
+
+	groups := Of(inconclusive, violation).Groups()
+	require.Len(t, groups, 2)
+	require.Equal(t, []Run{*violation.Run}, groups[0].Runs)
+	require.Equal(t, []Run{*inconclusive.Run}, groups[1].Runs)
+}
+
 func TestGroupsByLine(t *testing.T) {
 	r := &Results{}
 	for i, f := range []rules.Failure{

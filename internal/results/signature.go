@@ -14,11 +14,21 @@ import (
 // available: the blamed source line, a recognized bug, the implementation's own error text, the stack frames of a panic
 // or hang, or else only the property. Progress and Claim mean something different in each scenario, so their signatures
 // include its name. The anomaly is left out, because one bug can show as a stale read in one run and as a lost write in
-// the next.
+// the next. A failure that the host or the simulator may have caused never has the signature of a violation.
 func SignatureOf(f *rules.Failure, scenario string) string {
-	switch {
-	case f == nil:
+	if f == nil {
 		return ""
+	}
+	signature := baseSignature(f, scenario)
+	if f.External && f.Property.Class() != rules.NoVerdict {
+		signature += " (no verdict)"
+	}
+	return signature
+}
+
+// baseSignature returns the signature that a failure has if it is not external.
+func baseSignature(f *rules.Failure, scenario string) string {
+	switch {
 	case f.Property == rules.NoRace && len(f.Places) == 2: // Either access may come first.
 		a, b := path.Base(f.Places[0]), path.Base(f.Places[1])
 		return fmt.Sprintf("%s in %s and %s", f.Property, min(a, b), max(a, b))

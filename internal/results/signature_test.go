@@ -33,4 +33,7 @@ func TestSignatures(t *testing.T) {
 		require.Equal(t, want, SignatureOf(&f, "LateVotes"))
 	}
 	require.Empty(t, SignatureOf(nil, ""), "it passed")
+
+	unconfirmed := &rules.Failure{Property: rules.CatchUpLiveness, External: true}
+	require.Equal(t, "Catch-Up Liveness (no verdict)", SignatureOf(unconfirmed, ""))
 }

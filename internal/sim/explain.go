@@ -14,7 +14,7 @@ import (
 // Causes and context appear in the order of this list, and summaries show only the first three facts of a failure. So
 // an explainer that finds the bug comes before one that finds its consequences.
 func (s *Sim) Explain(r *rules.Result) *rules.Failure {
-	if r.Failure.Property == rules.Undecided { // Naming a bug would put the run in a group with real violations.
+	if r.Failure.Property == rules.Undecided { // The run may have no bug, so naming one would be a guess.
 		return r.Failure.Explained(r.Failure.Explanation(), explainChoices(r))
 	}
 
