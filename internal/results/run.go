@@ -137,7 +137,7 @@ func (r Run) String() string {
 	if r.Store != nil {
 		line = fmt.Sprintf("%s seed %d, %d power losses, trace %s", result, r.Seed, r.Store.PowerLosses, r.Trace)
 	}
-	if r.Failure == nil && r.NotReached != "" {
+	if r.missedTarget() {
 		line += "; not reached: " + r.NotReached
 	}
 	return line

@@ -24,8 +24,8 @@ type Row struct {
 	Seeds      int `json:"seeds"`
 	Passed     int `json:"passed"`
 	Failed     int `json:"failed"`      // runs whose failure counts
-	Excused    int `json:"known"`       // runs whose failure does not count
-	NotReached int `json:"not_reached"` // runs without a failure that did not reach the target state
+	Excused    int `json:"known"`       // runs whose failure does not count, except those in NotReached
+	NotReached int `json:"not_reached"` // runs that did not reach the target state, with at most a warning
 	// Example is the run that represents the scenario: the first whose failure counts, or else the first with an
 	// excused failure, or else the one with the lowest seed. It is never nil.
 	Example    *Run          `json:"first"`
@@ -78,13 +78,13 @@ func (w *Row) add(r Run) {
 		if w.Failed == 1 {
 			w.Example = &r
 		}
+	case r.missedTarget():
+		w.NotReached++
 	case r.Failure != nil:
 		w.Excused++
 		if w.Excused == 1 && w.Failed == 0 {
 			w.Example = &r
 		}
-	case r.NotReached != "":
-		w.NotReached++
 	default:
 		w.Passed++
 	}

@@ -142,6 +142,11 @@ func (r Run) IsEvidence() bool {
 	return r.NotReached == "" && (r.Failure == nil || r.HasWarning())
 }
 
+// missedTarget reports whether the run would be evidence, had it reached its target state.
+func (r Run) missedTarget() bool {
+	return r.NotReached != "" && (r.Failure == nil || r.HasWarning())
+}
+
 // HasWarning reports whether the run went on to its end with a performance warning that does not count.
 func (r Run) HasWarning() bool {
 	return r.Failure != nil && !r.Failed() && r.Failure.Property.Class() == rules.Performance && !r.Failure.EndedRun
@@ -152,9 +157,7 @@ func (r Run) IsExcused() bool { return r.Failure != nil && !r.Failed() && !r.Has
 
 // IsInconclusive reports whether the run failed without showing a bug: a check could not decide, or something on the
 // host, such as the OOM killer, ended the process.
-func (r Run) IsInconclusive() bool {
-	return r.Failed() && (r.Failure.External || r.Failure.Property.Class() == rules.NoVerdict)
-}
+func (r Run) IsInconclusive() bool { return r.Failed() && r.Failure.IsInconclusive() }
 
 // IsViolation reports whether the run has shown a bug that counts.
 func (r Run) IsViolation() bool { return r.Failed() && !r.IsInconclusive() }

@@ -130,6 +130,9 @@ func (f Failure) BugClaim() string {
 	return Property(f.Bug).Claim()
 }
 
+// IsInconclusive reports whether the failure leaves its run without a verdict.
+func (f Failure) IsInconclusive() bool { return f.External || f.Property.Class() == NoVerdict }
+
 // Facts returns all facts in the order in which people read them.
 func (f Failure) Facts() []string { return slices.Concat(f.What, f.Reasons(), f.Context) }
 

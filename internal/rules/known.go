@@ -67,7 +67,7 @@ func (f Failure) IsKnown(k raftiface.KnownIssue, scenario string, seed uint64) b
 }
 
 // canBeKnown reports whether the failure is a verdict on the implementation. Otherwise there is no bug to excuse.
-func (f Failure) canBeKnown() bool { return !f.External && f.Property.Class() != NoVerdict }
+func (f Failure) canBeKnown() bool { return !f.IsInconclusive() }
 
 // KnownIssue suggests a known issue that the user can declare to excuse the failure. It prefers a mechanism or a
 // pattern as evidence, and falls back on the scenario and the seed. It returns false if no issue can excuse the

@@ -157,7 +157,7 @@
     const often = `, seed ${first.seed} (${result.failed || result.known} of ${result.seeds} seeds)`;
     const why = [
       rank === 2 && `: ${first.not_reached}`,
-      first.failure && [` ${first.failure.Property}`, result.seeds > 1 && often],
+      result.failed + result.known > 0 && [` ${first.failure.Property}`, result.seeds > 1 && often],
     ];
     return el(
       "tr",
