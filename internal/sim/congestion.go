@@ -215,7 +215,7 @@ func (s *Sim) explainBallast(f rules.Failure) rules.Failure {
 // ConfirmWithPadding chooses the result of a seed from two runs. first failed or warned with ballast, which only
 // simulates large snapshots (see sizes.go), and padded is its rerun with [Config.PadsSnapshots]. A cluster that passes
 // the rerun was merely misled about the size of its snapshots. isExcused means that the rerun has a failure that does
-// not count. The function may modify first.Failure.
+// not count. The function may modify the failures of both runs.
 func ConfirmWithPadding(first, padded *rules.Result, isExcused bool) *rules.Result {
 	const rerun = "a second run, with snapshots that really had this size, "
 	f := padded.Failure
@@ -224,9 +224,15 @@ func ConfirmWithPadding(first, padded *rules.Result, isExcused bool) *rules.Resu
 	isViolation := f != nil && (f.Property.Class() == rules.Safety ||
 		f.Property == rules.NoPanic || f.Property == rules.ContractLeak || f.Property == rules.LibraryGuarantee)
 
-	if !first.Failure.IsLivelock { // A warning stands unless the second run refutes it or finds something worse.
+	// A warning stands unless the second run refutes it, finds something worse, or has no verdict.
+	if !first.Failure.IsLivelock {
 		isRefuted := hasRecovered && hasTransferred && (f == nil || isExcused)
 		if isRefuted || isViolation && !isExcused {
+			return padded
+		}
+		if f != nil && f.IsInconclusive() && !isExcused {
+			purpose := fmt.Sprintf("to confirm the first run's %s warning", first.Failure.Property)
+			f.Context = append(f.Context, "this was "+rerun+purpose)
 			return padded
 		}
 		return first

@@ -35,3 +35,14 @@ func TestOnlyALivelockConfirmsALivelock(t *testing.T) {
 		require.Equal(t, !isLivelock, ConfirmWithPadding(first, padded, false).Failure.External)
 	}
 }
+
+func TestRerunWithoutAVerdictDoesNotConfirmAWarning(t *testing.T) {
+	for rerun, want := range map[rules.Property]rules.Property{
+		rules.Undecided:  rules.Undecided,
+		rules.Efficiency: rules.Congestion,
+	} {
+		first := &rules.Result{Failure: &rules.Failure{Property: rules.Congestion, UnderBallast: true}}
+		padded := &rules.Result{Failure: &rules.Failure{Property: rerun}}
+		require.Equal(t, want, ConfirmWithPadding(first, padded, false).Failure.Property, rerun)
+	}
+}
