@@ -51,8 +51,10 @@ type readability struct {
 	seen messageParts
 	// unread has the parts that the unread messages may be.
 	unread messageParts
-	// sawOther means that a request or datagram was read as MessageOther or as a pre-vote.
+	// sawOther means that a request or datagram was read as MessageOther.
 	sawOther bool
+	// sawPreVote means that a request or datagram was read as a pre-vote or its reply.
+	sawPreVote bool
 	// sawEntries means that an AppendEntries had entries.
 	sawEntries bool
 	// sawAckWithoutIndex means that a datagram acknowledged entries without an index.
@@ -222,8 +224,10 @@ func (r *readability) add(m *trace.Message) {
 	}
 
 	switch raft.Kind {
-	case raftiface.MessageOther, raftiface.MessagePreVote, raftiface.MessagePreVoteReply:
+	case raftiface.MessageOther:
 		r.sawOther = r.sawOther || !isReply
+	case raftiface.MessagePreVote, raftiface.MessagePreVoteReply:
+		r.sawPreVote = r.sawPreVote || !isReply
 	case raftiface.MessageAppendEntries:
 		r.sawEntries = r.sawEntries || len(raft.Entries) > 0
 		if raft.Commit >= 0 {
@@ -284,7 +288,7 @@ func (c *Checker) omissions() (all []omission) {
 	if c.config.Bytes && len(m.leaders) == 1 && len(m.members.applied) > 1 {
 		elected = false // The first leader of a cluster that grows has needed no votes.
 	}
-	mayBeMisread := r.sawOther || c.config.Bytes // A decoder skips unknown messages.
+	mayBeMisread := r.sawOther || r.sawPreVote || c.config.Bytes // A decoder skips unknown messages.
 
 	add := func(p messageParts, text string) {
 		if r.unread&p == 0 {
