@@ -35,7 +35,8 @@ type Cluster interface {
 	CheckOneLeader(among ...int) (leader int)
 	// CheckNoLeader checks for the duration of an election that none of these replicas becomes leader.
 	CheckNoLeader(among ...int)
-	// Commit starts a new command, waits until n replicas have applied it, and returns its index.
+	// Commit starts a new command, waits until n replicas have applied it, and returns its index. On a lossy network it
+	// may start further commands, so that index need not be the last one.
 	Commit(n int) (index int)
 	// Check fails the scenario unless ok. The text says what was expected and what happened.
 	Check(ok bool, format string, args ...any)

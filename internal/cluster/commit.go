@@ -130,6 +130,8 @@ func (c *Cluster) minApplied(limit int) int {
 // than [Cluster.Timeout], the scenario fails, unless the slowest replica is catching up. With an
 // implementation that only elects leaders, Commit waits until n replicas follow one leader, and
 // returns 0.
+//
+// If the message loss had to end for the command to commit, another command follows it. See checkCommitUnderLoss.
 func (c *Cluster) Commit(n int) (index int) { return c.CommitValue(newValue, n) }
 
 // CommitValue is Commit with a given value. "" stands for a new one.
@@ -155,6 +157,28 @@ func (c *Cluster) commitWithin(timeout time.Duration, value string, atLeast func
 	}
 
 	deadline := c.NewDeadline(timeout)
+	index = c.commitBefore(deadline, value, atLeast)
+	if deadline.ResumeMessageLoss() {
+		c.checkCommitUnderLoss(timeout, atLeast)
+	}
+	return index
+}
+
+// checkCommitUnderLoss commits another command after a slow leader has needed a reliable network to finish its
+// backtracking. Otherwise, being slow would hide a bug that stalls the cluster whenever messages are lost.
+func (c *Cluster) checkCommitUnderLoss(timeout time.Duration, atLeast func() int) {
+	c.Sleep(c.ElectionTimeout()) // A commit right away could succeed before the first message is lost.
+	deadline := c.NewDeadline(timeout)
+	c.commitBefore(deadline, newValue, atLeast)
+
+	// A correct Raft may have to backtrack again, for example for a replica that the first command did not need.
+	neededReliableNetwork := deadline.ResumeMessageLoss()
+	c.Require(!neededReliableNetwork, "two commands in a row were only committed after the message loss had ended")
+}
+
+// commitBefore starts a command until enough members have applied it, and returns its index. It fails the scenario if
+// the deadline is missed.
+func (c *Cluster) commitBefore(deadline *sim.Deadline, value string, atLeast func() int) (index int) {
 	lastAttempt := "no connected replica accepted it"
 	var attempts []Proposal
 	for !deadline.Missed() {

@@ -174,6 +174,43 @@ func TestCheckAppliedExtendsItsDeadline(t *testing.T) {
 	require.Equal(t, rules.Undecided, result.Failure.Property, result.Failure)
 }
 
+// The messages of a fakeRaft cannot be decoded, so a run that recovers is Undecided.
+func TestCommitIsRepeatedWhenMessageLossResumes(t *testing.T) {
+	const backlog = 30
+	for name, test := range map[string]struct {
+		meanwhile      func(c *Cluster) // runs between the two commits
+		want           rules.Property
+		wantIndex      int // 0 if Commit does not return
+		wantNotReached bool
+	}{
+		"a stall": {meanwhile: func(*Cluster) {}, want: rules.CatchUpLiveness},
+		"a commit": {
+			meanwhile: func(c *Cluster) { c.SetNetwork(labrpc.Unreliable) },
+			want:      rules.Undecided, wantIndex: backlog + 2,
+		},
+		"another backlog": {
+			meanwhile: func(c *Cluster) { c.StartMany(0, backlog) },
+			want:      rules.Undecided, wantNotReached: true,
+		},
+	} {
+		index := 0
+		result := runFake(t, func(c *Cluster) {
+			c.Commit(3)
+			c.SetNetwork(labrpc.Conditions{Loss: 1})
+			c.StartMany(0, backlog)
+			timeout := c.Timeout()
+			c.Go(func() {
+				c.Sleep(timeout + c.ElectionTimeout()/2)
+				test.meanwhile(c)
+			})
+			index = c.Commit(3)
+		})
+		require.Equal(t, test.want, result.Failure.Property, name)
+		require.Equal(t, test.wantIndex, index, name)
+		require.Equal(t, test.wantNotReached, result.NotReached != "", name)
+	}
+}
+
 // snapshotOf returns a snapshot of a service that has executed one command.
 func snapshotOf(cmd Command) raftiface.ApplyMsg {
 	s := newService()

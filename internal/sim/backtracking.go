@@ -2,12 +2,10 @@ package sim
 
 import (
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/rules"
-	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // A leader may backtrack by one entry per heartbeat (§5.3). The timeout for a commit allows for doing that once on a
@@ -15,6 +13,7 @@ import (
 // starts over. A leader may also take as long again to send the entries. Such a Raft is slow but correct, so a
 // [Deadline] that expires after backtracking gives a performance warning, and is extended for two reasons: when the
 // simulator ends the message loss, and once for sending the entries. A cluster that stays stalled violates liveness.
+// The loss stays off until [Deadline.ResumeMessageLoss] or the next [Sim.SetNetwork].
 //
 // If the messages cannot be decoded, backtracking is only one possible reason for the delay, and a bug that stalls the
 // cluster while messages are lost is another. The deadline is still extended, but the run can no longer pass.
@@ -27,38 +26,6 @@ func (s *Sim) BacktrackInterval() time.Duration {
 	}
 	gap := rules.Ask(s.observer, (*rules.Checker).LongestRequestGap)
 	return s.clampHeartbeat(gap.Round(time.Millisecond))
-}
-
-// messageLoss is the state of the network that endMessageLoss needs.
-type messageLoss struct {
-	mu sync.Mutex
-	// isOn means that the conditions of [Sim.SetNetwork] lose messages.
-	isOn bool
-	// ownLinks has the links that [Sim.SetLink] has changed since the last SetNetwork. It is only kept while isOn.
-	ownLinks map[*labrpc.Link]bool
-	// endedAt is when endMessageLoss was last called, or 0.
-	endedAt time.Duration
-}
-
-func (l *messageLoss) recordNetwork(c labrpc.Conditions) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.isOn = c.Loss > 0
-	l.ownLinks = map[*labrpc.Link]bool{}
-}
-
-func (l *messageLoss) recordLink(link *labrpc.Link) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.isOn {
-		l.ownLinks[link] = true
-	}
-}
-
-func (l *messageLoss) state() (isOn bool, endedAt time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.isOn, l.endedAt
 }
 
 // allowForBacktracking extends an expired deadline if backtracking explains the delay.
@@ -97,7 +64,7 @@ func (d *Deadline) extendAfterStep(lastStep time.Duration, isLossy bool, wasExte
 	var action string
 	switch {
 	case isLossy && isStillBacktracking:
-		d.sim.endMessageLoss()
+		d.sim.endMessageLoss(d)
 		d.end = now + d.timeout
 		action = "turned off the network's random faults between the replicas"
 	case mayBeSending && !*wasExtended:
@@ -124,8 +91,9 @@ func (d *Deadline) assumeBacktracking(isLossy bool) {
 		return
 	}
 
-	const why = "raftcheck could not decode all AppendEntries requests and replies, so it cannot tell whether the " +
-		"leaders were stuck or were lowering nextIndex too slowly"
+	const why = "raftcheck could not decode some or all AppendEntries requests and replies, so it cannot tell " +
+		"whether the leaders were stuck or were lowering nextIndex too slowly. To let it decode them, name their " +
+		"fields as in the Raft paper, or set the option Translate"
 	s.warn(s.Failure(rules.Efficiency, what, why)) // If warnings count, the run fails in either case.
 	if d.undecided == nil {
 		d.undecided = &undecidedDelay{failure: s.Failure(rules.Undecided, what, why)}
@@ -144,7 +112,7 @@ func (s *Sim) addUndecided(r *rules.Result) {
 	case r.Failure == nil, r.Failure.Property.Class() == rules.Performance && !s.config.Implementation.Efficient:
 		r.Failure = &delay.failure
 	case delay.wasMissed.Load() && r.Failure.Property.Class() == rules.Liveness:
-		// The cluster was stuck, which is a verdict even if a known issue excuses it.
+		// The extended wait failed, which is a verdict even if a known issue excuses it.
 	default:
 		s.preferUnexcused(r, &delay.failure)
 	}
@@ -154,22 +122,4 @@ func (s *Sim) addUndecided(r *rules.Result) {
 func (s *Sim) mayHideBacktracking() bool {
 	connected := s.AllConnected()
 	return rules.Ask(s.observer, func(c *rules.Checker) bool { return c.MayHideBacktracking(connected) })
-}
-
-// endMessageLoss makes the links between the nodes reliable, except those configured by [Sim.SetLink].
-func (s *Sim) endMessageLoss() {
-	s.Note("network: no more random faults between the replicas, to let the cluster recover")
-
-	s.loss.mu.Lock()
-	defer s.loss.mu.Unlock()
-	s.loss.isOn = false
-	s.loss.endedAt = s.Now()
-
-	for from := range s.nodes {
-		for to := range s.nodes {
-			if link := s.net.Link(from, to); !s.loss.ownLinks[link] {
-				link.SetConditions(labrpc.Reliable)
-			}
-		}
-	}
 }

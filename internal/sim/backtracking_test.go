@@ -3,7 +3,6 @@ package sim
 import (
 	"cmp"
 	"math"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -95,6 +94,7 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 	const timeout = 10 * time.Second
 	opaque := &trace.Message{Method: "Raft.Step"}
 	request := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageAppendEntries, Term: 1}}
+	preVote := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessagePreVote, Term: 1}}
 	opaqueReply := &trace.Message{Request: request}
 	reply := &trace.Message{Request: request, Raft: &raftiface.Message{
 		Kind: raftiface.MessageAppendEntriesReply, Term: 1,
@@ -117,6 +117,7 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 		"decoded messages":   {sent: []*trace.Message{request}, backlog: 100},
 		"only heartbeats":    {sent: []*trace.Message{request, reply, opaque}, backlog: 100, wantExtended: true},
 		"another RPC":        {sent: []*trace.Message{withEntries, reply, opaque}, backlog: 100},
+		"a pre-vote":         {sent: []*trace.Message{request, reply, preVote}, backlog: 100},
 		"no messages":        {backlog: 100},
 		"a short backlog":    {sent: []*trace.Message{opaque}, backlog: 5},
 		"a reliable network": {sent: []*trace.Message{opaque}, backlog: 100, isReliable: true},
@@ -161,7 +162,7 @@ func TestDeadlineAllowsForBacktrackingThatItCannotSee(t *testing.T) {
 		}
 		require.Equal(t, 3*timeout, total, name)
 		require.Equal(t, rules.Undecided, result.Failure.Property, name)
-		require.Contains(t, result.Failure.String(), "could not decode all AppendEntries", name)
+		require.Contains(t, result.Failure.String(), "could not decode some or all AppendEntries", name)
 	}
 }
 
@@ -232,31 +233,6 @@ func TestUndecidedRunNamesNoBug(t *testing.T) {
 		})
 		require.Equal(t, want, result.Failure.Bug, property)
 	}
-}
-
-func TestEndOfMessageLossKeepsTheFaultsOfSingleLinks(t *testing.T) {
-	var sender *labrpc.Node
-	s := newIdle(func(_ *Config, system *Hooks) {
-		system.Boot = func(in *Instance) (crashed, kill func()) {
-			if in.Node == 0 {
-				sender = in.Net
-			}
-			return nil, nil
-		}
-	})
-
-	var arrived [3]atomic.Bool
-	s.Run(t, func() {
-		s.SetNetwork(labrpc.Conditions{Loss: 1})
-		s.SetLink(0, 2, labrpc.Conditions{Loss: 1})
-		s.endMessageLoss()
-		for _, to := range []int{1, 2} {
-			sender.Transmit(to, &trace.Message{}, func() { arrived[to].Store(true) })
-		}
-		s.Sleep(time.Second)
-	})
-	require.True(t, arrived[1].Load())
-	require.False(t, arrived[2].Load())
 }
 
 func TestWhichBacktrackingIsProgress(t *testing.T) {

@@ -35,8 +35,8 @@
 //	outage.go    AllowOutage
 //	failure.go   Check
 //	warnings.go  WarnIfAbove and WarnSlow, which do not end the run
-//	deadline.go  NewDeadline and Eventually, to wait for what liveness requires; see also congestion.go, chunks.go
-//	             and backtracking.go
+//	deadline.go  NewDeadline and Eventually, to wait for what liveness requires; see also congestion.go, chunks.go,
+//	             backtracking.go and loss.go
 //	evidence.go  Require and RequireInstall, for a target state that a correct Raft may prevent
 //
 // # For harnesses
