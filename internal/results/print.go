@@ -114,8 +114,9 @@ func (r *Results) writeFailedRegressions(w io.Writer) {
 // failedLine returns the verdict of results with failures.
 func (r *Results) failedLine(causes int) string {
 	e := r.Evidence()
+	withCause := e.Scenarios[ScenarioFailed] + e.Scenarios[ScenarioNoVerdict]
 	return fmt.Sprintf("FAILED: %s in %s. %d passed%s.", plural(causes, "cause"),
-		plural(e.Scenarios[ScenarioFailed], "scenario"), e.Scenarios[ScenarioPassed], r.describeCaveats())
+		plural(withCause, "scenario"), e.Scenarios[ScenarioPassed], r.describeCaveats())
 }
 
 // writeCauses writes a few lines for each group of failures.

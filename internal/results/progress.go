@@ -33,8 +33,9 @@ type Progress struct {
 	ended      map[string]bool     // the scenarios that have finished or were omitted
 	signatures []string            // the failures that have been announced
 	runs       int                 // the number of finished runs
-	failed     int                 // the number of finished runs whose failure counts
-	found      []Run               // the failed runs that are still being analyzed, which runs and failed leave out
+	failed     int                 // the number of finished runs that have shown a bug
+	noVerdict  int                 // the number of finished runs that are inconclusive
+	found      []Run               // the failed runs that are still being analyzed, which the counts leave out
 	activities map[string]Activity // the latest activity of each scenario
 }
 
@@ -121,8 +122,12 @@ func (p *Progress) Add(line Line) {
 		p.found = slices.DeleteFunc(p.found, run.same)
 		delete(p.activities, run.Name())
 		p.runs++
-		if run.Failed() {
+		switch {
+		case run.IsViolation():
 			p.failed++
+			p.announce(*run)
+		case run.IsInconclusive():
+			p.noVerdict++
 			p.announce(*run)
 		}
 	}
@@ -140,8 +145,14 @@ func (p *Progress) announce(run Run) {
 		heading = "Claim violated: " + run.violatedClaim()
 	}
 
+	status := ScenarioFailed
+	if run.IsInconclusive() {
+		status = ScenarioNoVerdict
+		heading = strings.TrimSuffix(heading, noVerdictSuffix)
+	}
+
 	var text strings.Builder
-	fmt.Fprintf(&text, "failed: %s, seed %d: %s\n", run.Name(), run.Seed, heading)
+	fmt.Fprintf(&text, "%s: %s, seed %d: %s\n", status, run.Name(), run.Seed, heading)
 	if run.Report != "" && !filepath.IsAbs(run.Report) {
 		run.Report = filepath.Join(p.dir, run.Report)
 	}
@@ -169,7 +180,12 @@ func (p *Progress) String() string {
 	if p.runs == 0 && len(p.running) == 0 {
 		return "no scenario has started yet; waiting for the build and other tests (the first build is slow)"
 	}
-	text := fmt.Sprintf("%s, %d failed", plural(p.runs+len(p.found), "run"), p.failed+len(p.found))
+
+	failed := p.failed + countRuns(p.found, Run.IsViolation)
+	text := fmt.Sprintf("%s, %d failed", plural(p.runs+len(p.found), "run"), failed)
+	if n := p.noVerdict + countRuns(p.found, Run.IsInconclusive); n > 0 {
+		text += fmt.Sprintf(", %d without a verdict", n)
+	}
 	if p.Total > 0 {
 		text = fmt.Sprintf("%d of %s; %s", len(p.ended), plural(p.Total, "scenario"), text)
 	}

@@ -89,3 +89,13 @@ func TestAnnouncementLeavesTheDetailsToTheSummary(t *testing.T) {
    replay: again
 `, news.String())
 }
+
+func TestProgressCountsRunsWithoutAVerdictSeparately(t *testing.T) {
+	var news strings.Builder
+	p := &Progress{Announcements: &news}
+	p.Add(run("A", 1, rules.Undecided))
+	p.Add(Line{Found: run("A", 2, rules.Undecided).Run})
+
+	require.Regexp(t, "^no verdict: election/A, seed 1: Undecided\n", news.String())
+	require.Regexp(t, "^2 runs, 0 failed, 2 without a verdict;", p.String())
+}

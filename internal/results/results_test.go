@@ -297,7 +297,7 @@ func TestSummary(t *testing.T) {
 	r.WriteSummary(&text)
 	for _, want := range []string{
 		"election         A         3      2        4.0    0.00        20      0        0           0  passed\n",
-		"FAILED 2 of 2: One Vote, seed 1\n", "  skipped: it needs ReadIndex\n",
+		"FAILED: 2 of 2 runs (One Vote, seed 1)\n", "  skipped: it needs ReadIndex\n",
 		"1. One Vote, in 2 scenarios: ",
 		"     two is three\n", "   replay: go test -run D\n", "\nFAILED: 2 causes in 3 scenarios. 2 passed.\n",
 		"2. Commit Liveness, in 1 scenario: ",

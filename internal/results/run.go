@@ -123,11 +123,15 @@ func (r Run) Failed() bool { return r.Failure != nil && r.Excuse == "" }
 // hash of the trace.
 func (r Run) String() string {
 	result := "... Passed --"
-	if r.Failed() {
+	switch r.outcome() {
+	case outcomeViolation:
 		result = "... FAILED --"
-	} else if r.Failure != nil {
+	case outcomeNoVerdict:
+		result = "... No verdict --"
+	case outcomeExcused:
 		result = "... Known  --"
 	}
+
 	checked := ""
 	if r.Operations > 0 {
 		checked = fmt.Sprintf("%d operations checked, ", r.Operations)
@@ -136,6 +140,9 @@ func (r Run) String() string {
 		result, r.Virtual.Seconds(), r.Replicas, r.Messages, r.Bytes, r.Commits, r.Seed, checked, r.Trace)
 	if r.Store != nil {
 		line = fmt.Sprintf("%s seed %d, %d power losses, trace %s", result, r.Seed, r.Store.PowerLosses, r.Trace)
+	}
+	if r.HasWarning() {
+		line += fmt.Sprintf("; warning: %s", r.Failure.Property)
 	}
 	if r.missedTarget() {
 		line += "; not reached: " + r.NotReached

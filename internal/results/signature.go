@@ -10,6 +10,9 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 )
 
+// noVerdictSuffix ends the signature of an inconclusive failure whose property could also name a violation.
+const noVerdictSuffix = " (no verdict)"
+
 // SignatureOf returns the key by which failures are deduplicated, or "" if f is nil. It uses the most specific evidence
 // available: the blamed source line, a recognized bug, the implementation's own error text, the stack frames of a panic
 // or hang, or else only the property. Progress and Claim mean something different in each scenario, so their signatures
@@ -21,7 +24,7 @@ func SignatureOf(f *rules.Failure, scenario string) string {
 	}
 	signature := baseSignature(f, scenario)
 	if f.External && f.Property.Class() != rules.NoVerdict {
-		signature += " (no verdict)"
+		signature += noVerdictSuffix
 	}
 	return signature
 }

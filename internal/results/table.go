@@ -20,14 +20,10 @@ type Row struct {
 	Scenario       string `json:"scenario"`
 	Replicas       int    `json:"replicas"`
 	Status         Status `json:"status"`
-	// Invariant: Seeds = Passed + Failed + Excused + NotReached.
-	Seeds      int `json:"seeds"`
-	Passed     int `json:"passed"`
-	Failed     int `json:"failed"`      // runs whose failure counts
-	Excused    int `json:"known"`       // runs whose failure does not count, except those in NotReached
-	NotReached int `json:"not_reached"` // runs that did not reach the target state, with at most a warning
-	// Example is the run that represents the scenario: the first whose failure counts, or else the first with an
-	// excused failure, or else the one with the lowest seed. It is never nil.
+	// Detail qualifies the status, for example with the violated property. It is "" if all runs passed cleanly.
+	Detail string `json:"detail"`
+	Seeds  int    `json:"seeds"`
+	// Example is the run that represents the scenario: the first one with the most notable outcome. It is never nil.
 	Example    *Run          `json:"first"`
 	Virtual    time.Duration `json:"virtual_ns"`
 	Wall       time.Duration `json:"wall_ns"`
@@ -35,6 +31,8 @@ type Row struct {
 	Bytes      int           `json:"bytes"`
 	Commits    int           `json:"commits"`
 	Operations int           `json:"operations"`
+
+	counts [outcomeCount]int // the number of runs with each outcome; the sum is Seeds
 }
 
 // A Status is the result of a scenario with all its seeds.
@@ -43,10 +41,40 @@ type Status string
 // The statuses are in order of precedence: a scenario has the earliest one that applies to any of its runs.
 const (
 	ScenarioFailed     Status = "failed"
+	ScenarioNoVerdict  Status = "no verdict"
 	ScenarioPassed     Status = "passed"
 	ScenarioKnown      Status = "known"
 	ScenarioNotReached Status = "not reached"
 )
+
+// An outcome is the result of one run. The most notable outcome comes first.
+type outcome int
+
+const (
+	outcomeViolation outcome = iota
+	outcomeNoVerdict
+	outcomeExcused
+	outcomeWarning
+	outcomeClean
+	outcomeNotReached
+	outcomeCount
+)
+
+func (r Run) outcome() outcome {
+	switch {
+	case r.IsViolation():
+		return outcomeViolation
+	case r.IsInconclusive():
+		return outcomeNoVerdict
+	case r.IsExcused():
+		return outcomeExcused
+	case r.missedTarget():
+		return outcomeNotReached
+	case r.HasWarning():
+		return outcomeWarning
+	}
+	return outcomeClean
+}
 
 // Rows returns a row for each scenario that ran. It relies on r.Runs being sorted.
 func (r *Results) Rows() (rows []*Row) {
@@ -58,10 +86,15 @@ func (r *Results) Rows() (rows []*Row) {
 		}
 		row.add(run)
 	}
+
+	for _, row := range rows {
+		row.Status = row.status()
+		row.Detail = row.detail()
+	}
 	return rows
 }
 
-// add counts a run, and updates the status.
+// add counts a run.
 func (w *Row) add(r Run) {
 	w.Seeds++
 	w.Replicas = max(w.Replicas, r.Replicas)
@@ -72,51 +105,56 @@ func (w *Row) add(r Run) {
 	w.Commits += r.Commits
 	w.Operations += r.Operations
 
-	switch {
-	case r.Failed():
-		w.Failed++
-		if w.Failed == 1 {
-			w.Example = &r
-		}
-	case r.missedTarget():
-		w.NotReached++
-	case r.Failure != nil:
-		w.Excused++
-		if w.Excused == 1 && w.Failed == 0 {
-			w.Example = &r
-		}
-	default:
-		w.Passed++
-	}
-
-	switch {
-	case w.Failed > 0:
-		w.Status = ScenarioFailed
-	case r.IsEvidence() || w.Status == ScenarioPassed: // A performance warning does not prevent a pass.
-		w.Status = ScenarioPassed
-	case w.Excused > 0:
-		w.Status = ScenarioKnown
-	default:
-		w.Status = ScenarioNotReached
+	w.counts[r.outcome()]++
+	if r.outcome() < w.Example.outcome() {
+		w.Example = &r
 	}
 }
 
-// result returns a short summary of the runs.
+func (w *Row) status() Status {
+	switch {
+	case w.counts[outcomeViolation] > 0:
+		return ScenarioFailed
+	case w.counts[outcomeNoVerdict] > 0:
+		return ScenarioNoVerdict
+	case w.counts[outcomeClean] > 0, w.counts[outcomeWarning] > 0:
+		return ScenarioPassed
+	case w.counts[outcomeExcused] > 0:
+		return ScenarioKnown
+	}
+	return ScenarioNotReached
+}
+
+// detail describes the runs that did not pass cleanly, or the most notable kind of them.
+func (w *Row) detail() string {
+	run := w.Example
+	share := fmt.Sprintf("%d of %s", w.counts[run.outcome()], plural(w.Seeds, "run"))
+	switch run.outcome() {
+	case outcomeViolation, outcomeNoVerdict:
+		return fmt.Sprintf("%s (%s, seed %d)", share, run.Failure.Property, run.Seed)
+	case outcomeExcused:
+		return fmt.Sprintf("%s had an excused failure (%s, seed %d)", share, run.Failure.Property, run.Seed)
+	case outcomeWarning:
+		return fmt.Sprintf("%s had a warning (%s, seed %d)", share, run.Failure.Property, run.Seed)
+	case outcomeNotReached:
+		return run.NotReached
+	}
+
+	if n := w.counts[outcomeNotReached]; n > 0 {
+		return fmt.Sprintf("%d of %d runs did not reach the target state", n, w.Seeds)
+	}
+	return ""
+}
+
+// result returns the status and its detail.
 func (w *Row) result() string {
-	first := w.Example
 	switch {
 	case w.Status == ScenarioFailed:
-		return fmt.Sprintf("FAILED %d of %d: %s, seed %d", w.Failed, w.Seeds, first.Failure.Property, first.Seed)
-	case w.Status == ScenarioKnown:
-		return fmt.Sprintf("failed, but does not count: %s", first.Failure.Property)
-	case w.Status == ScenarioNotReached:
-		return "not reached: " + first.NotReached
-	case w.Excused > 0:
-		return fmt.Sprintf("passed; %d of %d failed as expected: %s", w.Excused, w.Seeds, first.Failure.Property)
-	case w.NotReached > 0:
-		return fmt.Sprintf("passed; %d of %d did not reach the target state", w.NotReached, w.Seeds)
+		return "FAILED: " + w.Detail
+	case w.Detail == "":
+		return string(w.Status)
 	}
-	return "passed"
+	return fmt.Sprintf("%s: %s", w.Status, w.Detail)
 }
 
 // WriteTable writes a line for each scenario. The skipped ones come last.

@@ -53,8 +53,8 @@ func (r *Results) Gaps() []Problem {
 		}
 	}
 	if n := len(inconclusive); n > 0 {
-		text := fmt.Sprintf("the implementation may not be the cause of %s, in %s",
-			plural(n, "failed run"), listScenarios(slices.CompactFunc(inconclusive, hasSameName)))
+		text := fmt.Sprintf("raftcheck cannot tell whether the implementation is at fault in %s of %s",
+			plural(n, "run"), listScenarios(slices.CompactFunc(inconclusive, hasSameName)))
 		gaps = append(gaps, Problem{"no verdict", text})
 	}
 

@@ -4,6 +4,14 @@
 (() => {
   const { el, count, plural, code, command } = raftcheck.format;
   const page = JSON.parse(document.getElementById("page").textContent);
+  // The statuses of scenarios (results.Status), in the order of the table.
+  const statuses = new Map([
+    ["failed", { style: "bad", sign: "✕ failed" }],
+    ["no verdict", { style: "warn", sign: "? no verdict" }],
+    ["known", { style: "warn", sign: "! known issue" }],
+    ["not reached", { style: "warn", sign: "? not reached" }],
+    ["passed", { style: "ok", sign: "✓ passed" }],
+  ]);
   const main = document.querySelector("main");
   const results = el(
     "div",
@@ -32,16 +40,12 @@
         results.querySelector(".skipped")?.toggleAttribute("open", filter.value !== "");
       },
     });
-    const failed = (page.rows || []).filter((row) => row.failed).length;
     const packages = new Set((page.rows || []).map((row) => row.first.test.split(" ")[0]));
     const duration =
       took < 1 ? "less than a second" : took < 100 ? plural(took, "second") : plural(Math.round(took / 60), "minute");
     // Of several packages of go test, only the first one records its command.
     const isPartial = page.origins?.length === 1 && page.origins[0].command.startsWith("go test") && packages.size > 1;
-    const title =
-      page.verdict === "failed"
-        ? `${failed} of ${plural(page.rows.length, "scenario")} failed, with ${plural(page.groups.length, "cause")}`
-        : page.summary.at(-1);
+    const title = page.verdict === "failed" ? failedTitle() : page.summary.at(-1);
     const date = began.toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
     const versions = new Set((page.origins || []).map((origin) => `raftcheck ${origin.raftcheck} · ${origin.go}`));
     const others = isPartial && ` and ${plural(packages.size - 1, "more package")}`;
@@ -58,6 +62,19 @@
       page.served && el("p", {}, el("b", {}, "What if?"), invitation),
       filter,
     );
+  }
+
+  function failedTitle() {
+    let counts = `${rowsWith("failed").length} of ${plural(page.rows.length, "scenario")} failed`;
+    const undecided = rowsWith("no verdict").length;
+    if (undecided > 0) counts += ` and ${undecided} had no verdict`;
+    return `${counts}, with ${plural(page.groups.length, "cause")}`;
+  }
+
+  // rowsWith returns the scenarios that have a status. Those whose example has a warning or a failure come first.
+  function rowsWith(status) {
+    const rows = (page.rows || []).filter((row) => row.status === status);
+    return [...rows.filter((row) => row.first.failure), ...rows.filter((row) => !row.first.failure)];
   }
 
   function notes() {
@@ -87,7 +104,7 @@
       el(
         "p",
         { class: "quiet" },
-        `Failed in ${plural(group.runs.length, "scenario")}${each.size === 1 ? `, with ${[...each]}` : ""}: `,
+        `Seen in ${plural(group.runs.length, "scenario")}${each.size === 1 ? `, with ${[...each]}` : ""}: `,
         group.runs.map((run, j) => [
           j > 0 && ", ",
           link(run, names[j]),
@@ -121,10 +138,8 @@
       "Commits",
       "Operations",
     ];
-    const rankOf = (result) => (result.failed ? 0 : result.known ? 1 : result.passed ? 3 : 2);
-    const rows = (page.rows || []).map((result) => [rankOf(result), result]).sort((a, b) => a[0] - b[0]);
     const heads = head.map((name) => el("th", { scope: "col" }, name));
-    const body = rows.map(([rank, result]) => row(rank, result));
+    const body = [...statuses.keys()].flatMap(rowsWith).map(row);
     const whole = el("table", {}, el("thead", {}, el("tr", {}, heads)), el("tbody", {}, body));
     return el("div", { class: "scroll" }, whole);
   }
@@ -141,29 +156,20 @@
     return el("details", { class: "skipped" }, summary, el("ul", { class: "notes" }, [...byReason].map(item)));
   }
 
-  function row(rank, result) {
-    const { first } = result;
-    const [style, sign] = [
-      ["bad", "✕ failed"],
-      ["warn", "! known issue"],
-      ["warn", "? not reached"],
-      ["ok", "✓ passed"],
-    ][rank];
+  function row(result) {
+    const { first, detail } = result;
+    const { style, sign } = statuses.get(result.status);
+    const hasCaveat = result.status === "passed" && first.failure; // a warning or an excused failure
     const numbers = [
       result.seeds,
       ...[result.virtual_ns, result.wall_ns].map((ns) => (ns / 1e9).toFixed(2) + " s"),
       ...[result.messages, result.bytes, result.commits, result.operations].map(count),
     ];
-    const often = `, seed ${first.seed} (${result.failed || result.known} of ${result.seeds} seeds)`;
-    const why = [
-      rank === 2 && `: ${first.not_reached}`,
-      result.failed + result.known > 0 && [` ${first.failure.Property}`, result.seeds > 1 && often],
-    ];
     return el(
       "tr",
       { class: "item" },
       el("td", {}, link(first, `${result.suite}/${result.scenario}`)),
-      el("td", {}, el("span", { class: style }, sign), why),
+      el("td", {}, el("span", { class: hasCaveat ? "warn" : style }, sign), detail && `: ${detail}`),
       numbers.map((n) => el("td", { class: "number" }, String(n))),
     );
   }

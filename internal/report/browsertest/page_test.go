@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/runfile"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
@@ -23,8 +25,9 @@ func TestResults(t *testing.T) {
 	b := open(t, f, busy(t))
 	text := get[string](b, `document.body.innerText`)
 	require.Regexp(t, `(?s)^1 of 2 scenarios failed, with 1 cause\n.*broken.*took .*go test .*`+
-		`1\. Election Safety\n.*said it is the leader of term.*Replay:\sgo test .*Failed in 1 scenario, `+
-		`with seed \d+: demo/TwoLeaders\n.*Scenarios.*✕ failed Election Safety.*demo/Busy\t✓ passed`, text)
+		`1\. Election Safety\n.*said it is the leader of term.*Replay:\sgo test .*Seen in 1 scenario, `+
+		`with seed \d+: demo/TwoLeaders\n.*Scenarios.*✕ failed: 1 of 1 run \(Election Safety.*`+
+		`demo/Busy\t✓ passed`, text)
 	require.Equal(t, "demo/Busy", get[string](b, `document.querySelector('td a[href="#run/1"]').innerText`),
 		"a run that passed has a timeline, too")
 	b.scheme("light")
@@ -33,6 +36,35 @@ func TestResults(t *testing.T) {
 	b.awaitTimeline()
 	require.Contains(t, get[string](b, `document.body.innerText`), fmt.Sprint("demo/TwoLeaders, seed ", f.Seed))
 	b.do(chromedp.Click(chromedp.CSS(`a[href="#"]`)), chromedp.WaitVisible(chromedp.CSS("input")))
+}
+
+func TestTableShowsEveryStatus(t *testing.T) {
+	var lines []results.Line
+	for _, run := range []results.Run{
+		{Scenario: "A"},
+		{Scenario: "B", Failure: &rules.Failure{Property: rules.Efficiency}, Excuse: "a warning"},
+		{Scenario: "C", NotReached: "the leader changed"},
+		{Scenario: "D", Failure: &rules.Failure{Property: rules.OneVote}, Excuse: "a known issue"},
+		{Scenario: "E", Failure: &rules.Failure{Property: rules.Undecided}, Signature: "Undecided"},
+		{Scenario: "F", Failure: &rules.Failure{Property: rules.OneVote}, Signature: "One Vote"},
+	} {
+		run.Suite = "demo"
+		run.Seed = 1
+		lines = append(lines, results.Line{Run: &run})
+	}
+	b := openLines(t, t.TempDir(), lines)
+
+	require.Equal(t, "1 of 6 scenarios failed and 1 had no verdict, with 2 causes",
+		get[string](b, `document.querySelector("h1").innerText`))
+	require.Equal(t, []string{
+		"✕ failed: 1 of 1 run (One Vote, seed 1)",
+		"? no verdict: 1 of 1 run (Undecided, seed 1)",
+		"! known issue: 1 of 1 run had an excused failure (One Vote, seed 1)",
+		"? not reached: the leader changed",
+		"✓ passed: 1 of 1 run had a warning (Efficiency, seed 1)",
+		"✓ passed",
+	}, get[[]string](b, `[...document.querySelectorAll("td:nth-child(2)")].map((cell) => cell.innerText)`))
+	require.Equal(t, 1, get[int](b, `document.querySelectorAll("td .ok").length`), "only a clean pass is green")
 }
 
 // TestFilter types words into the filter. Only causes and scenarios with all words stay.
