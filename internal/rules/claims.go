@@ -72,6 +72,8 @@ func (m *model) recordSent(s sentMessage) {
 		m.recordLeader(s)
 		m.recordLeaderLog(s)
 		m.measureHeartbeat(s)
+		m.detectKeepAlives(s)
+		m.recordKeepAlive(s)
 		m.commit = m.committable(s.from, m.claimedCommit(s.Message))
 		m.commitConfigurations(s)
 	case raftiface.MessageAppendEntriesReply:
@@ -141,7 +143,7 @@ func (m *model) recordAppendReply(s sentMessage) {
 
 	r := m.replicas[s.from]
 	isToCurrentLeader := s.request.Term == s.Term && s.Term == r.leaderTerm
-	if isToCurrentLeader && m.arrivals[s.request].at == s.event.At {
+	if isToCurrentLeader && m.arrivals[s.request].at == s.event.At && m.mustRestartTimer(s) {
 		r.contacts = leaderContacts{previous: r.contacts.last, last: s.event.At}
 	}
 	if s.Yes && s.request.Term < r.leaderTerm {

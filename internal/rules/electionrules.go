@@ -68,7 +68,8 @@ func checkReplyTerm(m *model, s sentMessage) *InvalidMessage {
 // election timeout is longer than the heartbeat interval (§5.6).
 //
 // One request could race with a timer that has just expired, so the check requires two. A leadership transfer is
-// exempt, because TimeoutNow bypasses the timer.
+// exempt, because TimeoutNow bypasses the timer. Rejected entries do not count while the leader sends keep-alives;
+// see keepalives.go.
 func checkTimeout(m *model, s sentMessage) *InvalidMessage {
 	r := m.replicas[s.from]
 	leavesLeader := s.Kind == raftiface.MessageRequestVote && s.Term == r.leaderTerm+1

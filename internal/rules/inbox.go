@@ -43,7 +43,7 @@ type inbox struct {
 }
 
 // leaderContacts has the times of the last two requests from its leader that a follower answered in the instant of
-// their arrival. A time is 0 if there is no such request.
+// their arrival, and that must restart its election timer. A time is 0 if there is no such request.
 type leaderContacts struct {
 	previous time.Duration
 	last     time.Duration
@@ -75,6 +75,7 @@ func (m *model) recordDelivered(e trace.Event, raft *raftiface.Message) {
 		}
 		r.countVote(e.From, term, raft.Yes)
 	case raftiface.MessageAppendEntriesReply:
+		m.recordKeepAliveReply(m.withRequest(e))
 		if raft.Yes && raft.Term < r.lastElection.term {
 			r.lastElection.lateAck = raft.Term
 		}

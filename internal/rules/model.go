@@ -49,6 +49,7 @@ type model struct {
 	termsReplied  bool // at least one reply to AppendEntries had a term
 	commitsShown  bool // leaders send their commit index
 	hadTwoLeaders bool // two replicas have sent AppendEntries in one term
+	hasKeepAlives bool // leaders send heartbeats without a log position, see keepalives.go
 
 	elected []time.Duration // when replicas became leader, in ascending order
 	// emptySnapshot is the first snapshot without data, or nil.

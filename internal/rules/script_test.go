@@ -80,16 +80,20 @@ func (s *script) restart(replica int) {
 	s.add(trace.Booted, replica, -1, nil)
 }
 
+// answerAtOnce lets replica 2 answer a request from replica 0 in the instant of its arrival. It takes 50 ms.
+func (s *script) answerAtOnce(request *trace.Message, reply *trace.Message) {
+	s.at += 45 * time.Millisecond
+	s.request(0, 2, request, nil)
+	s.at -= time.Millisecond
+	s.reply(0, 2, request, reply)
+	s.at += 2 * time.Millisecond
+}
+
 // rejectHeartbeats lets replica 2 reject three heartbeats, 50 ms apart. After another time, unless it is 0, replica 2
 // requests votes.
 func (s *script) rejectHeartbeats(after time.Duration) {
 	for range 3 {
-		heartbeat := appendEntries(1, entry(1, 1), 1)
-		s.at += 45 * time.Millisecond
-		s.request(0, 2, heartbeat, nil)
-		s.at -= time.Millisecond // the reply leaves at once
-		s.reply(0, 2, heartbeat, no(1))
-		s.at += 2 * time.Millisecond
+		s.answerAtOnce(appendEntries(1, entry(1, 1), 1), no(1))
 	}
 	if after > 0 {
 		s.at += after
