@@ -14,9 +14,10 @@ type reporter struct {
 	t       *testing.T
 	session *driverSession
 
-	skipped string // why no seed runs
-	ran     int    // the number of seeds that have run
-	failed  int    // the number of those that fail the test, which warnings and known issues do not
+	skipped      string // why no seed runs
+	ran          int    // the number of seeds that have run
+	failed       int    // the number of seeds that violate a property, apart from warnings and known issues
+	inconclusive int    // the number of seeds without a verdict
 }
 
 func (*reporter) Command(r driver.Replay) string { return replayCommand(r) }
@@ -39,8 +40,14 @@ func (r *reporter) Report(line results.Line, text string) {
 // reportRun describes a run only with -v. Otherwise the causes at the end are the whole output.
 func (r *reporter) reportRun(run results.Run, text string) {
 	r.ran++
-	if run.Failed() {
+	switch {
+	case run.IsViolation():
 		r.failed++
+	case run.IsInconclusive():
+		r.inconclusive++
+	}
+
+	if run.Failed() {
 		r.t.Attr("raftcheck.property", string(run.Failure.Property))
 		r.t.Attr("raftcheck.seed", fmt.Sprint(run.Seed))
 		r.t.Attr("raftcheck.replay", run.Replay)

@@ -217,6 +217,8 @@ func (s *driverSession) runTask(t *testing.T, task driver.Task) {
 		t.Skip(r.skipped)
 	case r.ran == 0 && flags.each > 0:
 		t.Skip("no further seed ran")
+	case r.ran > 1 && testing.Verbose() && r.inconclusive > 0:
+		t.Logf("%d of %d seeds failed, and %d had no verdict", r.failed, r.ran, r.inconclusive)
 	case r.ran > 1 && testing.Verbose():
 		t.Logf("%d of %d seeds failed", r.failed, r.ran)
 	}

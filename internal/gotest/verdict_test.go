@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/results"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/worker"
 	"github.com/raftcheck/raftcheck/raft"
@@ -42,6 +43,8 @@ func TestVerdictChild(t *testing.T) {
 		fallthrough
 	case "not reached":
 		sc.Run = func(c *cluster.Cluster) { c.Require(false, "no second leader") }
+	case "undecided":
+		sc.Run = func(c *cluster.Cluster) { c.Fail(rules.Undecided, "the leader is slow or stuck") }
 	case "skipped":
 		impl.Sizes = []int{9}
 	case "killed":
@@ -57,9 +60,11 @@ func TestVerdictChild(t *testing.T) {
 	Run(t, impl, scenario.Suite{Name: "child", Scenarios: []scenario.Scenario{sc}})
 }
 
-func runVerdictChild(t *testing.T, how, subtests string) (r *results.Results, output string, passed bool) {
+func runVerdictChild(t *testing.T, how, subtests string, flags ...string) (r *results.Results, output string,
+	passed bool) {
 	dir := t.TempDir()
 	command := exec.Command(os.Args[0], "-test.run=^TestVerdictChild$"+subtests, "-raft.artifacts="+dir)
+	command.Args = append(command.Args, flags...)
 	command.Env = append(os.Environ(), verdictEnv+"="+how)
 	out, exitErr := command.CombinedOutput()
 	r, err := results.Read(dir)
@@ -93,4 +98,10 @@ func TestFailureSurvivesAKillWhileItIsRepeated(t *testing.T) {
 	require.Equal(t, results.Failed, r.Verdict())
 	require.FileExists(t, r.Runs[0].Report)
 	require.Contains(t, output, `failed: child/Commits, seed 1: Claim violated: expected "It commits."`)
+}
+
+func TestSeedsWithoutAVerdictDoNotCountAsFailed(t *testing.T) {
+	_, output, passed := runVerdictChild(t, "undecided", "", "-test.v", "-raft.seeds=2")
+	require.False(t, passed)
+	require.Contains(t, output, "0 of 2 seeds failed, and 2 had no verdict")
 }
