@@ -57,8 +57,8 @@ type peerActivity struct {
 	skipped   silence         // how long the replica, as leader, has sent nothing to the peer
 	requested leaderRequest   // the replica's latest request to the peer as leader
 
-	keepAlives    keepAliveSearch // in the replica's requests to the peer
-	lastKeepAlive keepAliveStatus // from the replica to the peer
+	heartbeatSearch heartbeatSearch // in the replica's requests to the peer
+	lastHeartbeat   heartbeatStatus // from the replica to the peer
 }
 
 // A rejectionStreak summarizes replication to a follower since it last accepted entries in the leader's current term.

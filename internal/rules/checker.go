@@ -14,6 +14,8 @@ type Config struct {
 	Replicas int
 	Members  raftiface.Membership // at the start
 	Features raftiface.Features
+	// Heartbeat is the interval that the implementation declares in [raftiface.Timing], or 0.
+	Heartbeat time.Duration
 	// Efficient turns on the performance warnings of efficiency.go.
 	Efficient bool
 	// Ignored are the rules whose violation does not make a message invalid.
@@ -77,12 +79,12 @@ func newChecker(config Config) *Checker {
 	c.readability.emptyLogIndex = map[raftiface.MessageKind]int{}
 	if config.Groups == nil {
 		c.safety = newSafety(config.Replicas)
-		c.models = slices.Repeat([]*model{newModel(c.shown, c.variables.instances, config.Members)}, config.Replicas)
+		c.models = slices.Repeat([]*model{c.newModel(config.Members)}, config.Replicas)
 		return c
 	}
 
 	for _, group := range config.Groups {
-		m := newModel(c.shown, c.variables.instances, raftiface.Membership{Voters: group})
+		m := c.newModel(raftiface.Membership{Voters: group})
 		if config.Bytes {
 			m.members = newConfigurations(config.Members)
 			m.members.areDecoded = true

@@ -72,8 +72,7 @@ func (m *model) recordSent(s sentMessage) {
 		m.recordLeader(s)
 		m.recordLeaderLog(s)
 		m.measureHeartbeat(s)
-		m.detectKeepAlives(s)
-		m.recordKeepAlive(s)
+		m.trackDedicatedHeartbeats(s)
 		m.commit = m.committable(s.from, m.claimedCommit(s.Message))
 		m.commitConfigurations(s)
 	case raftiface.MessageAppendEntriesReply:
@@ -145,6 +144,7 @@ func (m *model) recordAppendReply(s sentMessage) {
 	isToCurrentLeader := s.request.Term == s.Term && s.Term == r.leaderTerm
 	if isToCurrentLeader && m.arrivals[s.request].at == s.event.At && m.mustRestartTimer(s) {
 		r.contacts = leaderContacts{previous: r.contacts.last, last: s.event.At}
+		r.contacts.rejectedEntries = !s.Yes && !isDedicatedHeartbeat(s.request)
 	}
 	if s.Yes && s.request.Term < r.leaderTerm {
 		r.staleAck = claim{term: s.request.Term, event: s.event}

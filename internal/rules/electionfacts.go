@@ -61,7 +61,7 @@ func (v *failureTrace) racedWithOwnElection(replica int, request *raftiface.Mess
 		return isTimely && x.Term < request.Term && x.begin < v.now && x.end == v.now && !x.isRejected()
 	})
 	return request.Kind == raftiface.MessageRequestVote &&
-		slices.ContainsFunc(concurrent, (*exchange).isHeartbeat) &&
+		slices.ContainsFunc(concurrent, (*exchange).isDedicatedHeartbeat) &&
 		slices.ContainsFunc(concurrent, (*exchange).carriesLog)
 }
 
@@ -79,7 +79,7 @@ func (v *failureTrace) racedWithLaterTerm(replica, term int) bool {
 	firstInLaterTerm := slices.IndexFunc(v.past, func(e trace.Event) bool {
 		return e.From == replica && termShownBy(e) > term
 	})
-	for _, heartbeat := range filter(earlier, (*exchange).isHeartbeat) {
+	for _, heartbeat := range filter(earlier, (*exchange).isDedicatedHeartbeat) {
 		overlaps := func(x *exchange) bool { return x.overlaps(heartbeat.begin, heartbeat.end) }
 		outlastsTerm := firstInLaterTerm >= 0 && heartbeat.end >= v.past[firstInLaterTerm].At
 		if outlastsTerm || slices.ContainsFunc(later, overlaps) {
@@ -88,7 +88,7 @@ func (v *failureTrace) racedWithLaterTerm(replica, term int) bool {
 	}
 
 	// The term of a heartbeat is overwritten by a slow handler, by a new election, or by the term of a reply.
-	for _, heartbeat := range filter(later, (*exchange).isHeartbeat) {
+	for _, heartbeat := range filter(later, (*exchange).isDedicatedHeartbeat) {
 		overlaps := func(x *exchange) bool { return x.overlaps(heartbeat.begin, heartbeat.end) }
 		isSlow := heartbeat.end > heartbeat.begin || v.wasDelayed(replica, heartbeat.begin, heartbeat.end)
 		if slices.ContainsFunc(earlier, overlaps) || heartbeat.ownTerm < term && isSlow {
@@ -137,7 +137,7 @@ func (v *failureTrace) tookOverTerm(replica, term, follower int) bool {
 		ledAt = sent[i].begin
 	}
 	return slices.ContainsFunc(v.receivedBy(replica), func(x *exchange) bool {
-		return x.isHeartbeat() && x.Term == term && x.begin <= ledAt
+		return x.isDedicatedHeartbeat() && x.Term == term && x.begin <= ledAt
 	})
 }
 
@@ -223,7 +223,7 @@ func appendsInSuccessorsTerm(v *failureTrace) bool {
 // replicated an index, and later acknowledged the successor's entry there. Any later leader may have asked for that.
 func (v *failureTrace) wasDeposedWhileAppending(leader, index int) bool {
 	received := v.receivedBy(leader)
-	for _, heartbeat := range filter(received, (*exchange).isHeartbeat) {
+	for _, heartbeat := range filter(received, (*exchange).isDedicatedHeartbeat) {
 		if heartbeat.Term <= heartbeat.ownTerm || !v.wasDelayed(leader, heartbeat.begin, heartbeat.end) {
 			continue
 		}
@@ -253,7 +253,7 @@ func heartbeatOutlastsTimeout(v *failureTrace) bool {
 
 	for replica, status := range v.status {
 		heartbeat := latest(v.receivedBy(replica), func(x *exchange) bool {
-			return x.isHeartbeat() && x.Term == status.Term
+			return x.isDedicatedHeartbeat() && x.Term == status.Term
 		})
 		if !status.Up || heartbeat == nil || heartbeat.begin < v.booted[replica] {
 			continue

@@ -68,8 +68,8 @@ func checkReplyTerm(m *model, s sentMessage) *InvalidMessage {
 // election timeout is longer than the heartbeat interval (§5.6).
 //
 // One request could race with a timer that has just expired, so the check requires two. A leadership transfer is
-// exempt, because TimeoutNow bypasses the timer. Rejected entries do not count while the leader sends keep-alives;
-// see keepalives.go.
+// exempt, because TimeoutNow bypasses the timer. Rejected entries do not count while the leader sends dedicated
+// heartbeats; see dedicatedheartbeats.go.
 func checkTimeout(m *model, s sentMessage) *InvalidMessage {
 	r := m.replicas[s.from]
 	leavesLeader := s.Kind == raftiface.MessageRequestVote && s.Term == r.leaderTerm+1
@@ -84,10 +84,16 @@ func checkTimeout(m *model, s sentMessage) *InvalidMessage {
 	if !answeredTwice || sinceContact == 0 || sinceContact >= interval {
 		return nil
 	}
-	return s.invalid(nil,
+
+	invalid := s.invalid(nil,
 		"replica %d requests votes in term %d, but answered messages from the leader of term %d at %.6fs and %.6fs. "+
 			"Each of them must restart the election timer, even if the replica rejects its entries",
 		s.from, s.Term, r.leaderTerm, r.contacts.previous.Seconds(), r.contacts.last.Seconds())
+	if m.heartbeatStyle == dedicatedHeartbeats && r.contacts.rejectedEntries {
+		return invalid.addCause("the leader also sends heartbeats without a log position, but the next one to this " +
+			"replica was overdue. A leader must keep sending heartbeats to a follower whose log it is repairing")
+	}
+	return invalid
 }
 
 // checkRestriction checks Election Restriction: a replica votes only for a candidate whose log is at least as

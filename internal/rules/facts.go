@@ -206,15 +206,10 @@ func (o openExchanges) abandon(at time.Duration) {
 	clear(o)
 }
 
-// isHeartbeat reports whether the request is an AppendEntries with neither entries nor a PrevLogIndex, like the
-// dedicated heartbeats of hashicorp/raft. This is narrower than a heartbeat in the paper, which also checks the
-// follower's log.
-func (x *exchange) isHeartbeat() bool {
-	return x.Kind == raftiface.MessageAppendEntries && x.Prev.Index == 0 && len(x.Entries) == 0
-}
+func (x *exchange) isDedicatedHeartbeat() bool { return isDedicatedHeartbeat(&x.Message) }
 
 // carriesLog reports whether the request has entries, a snapshot, or a position in the log to compare.
-func (x *exchange) carriesLog() bool { return isReplication(&x.Message) && !x.isHeartbeat() }
+func (x *exchange) carriesLog() bool { return isReplication(&x.Message) && !x.isDedicatedHeartbeat() }
 
 // isAccepted reports whether the reply is positive. The reply to a snapshot has only a term (Figure 13).
 func (x *exchange) isAccepted() bool {

@@ -45,8 +45,9 @@ type inbox struct {
 // leaderContacts has the times of the last two requests from its leader that a follower answered in the instant of
 // their arrival, and that must restart its election timer. A time is 0 if there is no such request.
 type leaderContacts struct {
-	previous time.Duration
-	last     time.Duration
+	previous        time.Duration
+	last            time.Duration
+	rejectedEntries bool // the last reply rejected a request other than a dedicated heartbeat
 }
 
 // createdLocally is lower than every save count, so an entry with this value always counts as persisted.
@@ -75,7 +76,7 @@ func (m *model) recordDelivered(e trace.Event, raft *raftiface.Message) {
 		}
 		r.countVote(e.From, term, raft.Yes)
 	case raftiface.MessageAppendEntriesReply:
-		m.recordKeepAliveReply(m.withRequest(e))
+		m.recordHeartbeatReply(m.withRequest(e))
 		if raft.Yes && raft.Term < r.lastElection.term {
 			r.lastElection.lateAck = raft.Term
 		}

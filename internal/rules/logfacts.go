@@ -198,7 +198,7 @@ func (v *failureTrace) blockedPipelines() (blocked []pipeline) {
 			for term, requests := range v.replication(replica, follower) {
 				last := latest(sent, func(x *exchange) bool { return x.to == follower && x.Term == term })
 				keepsSending := last.end == never || v.now-last.end < longPause
-				if last.isHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
+				if last.isDedicatedHeartbeat() && keepsSending && v.endsAfterRejection(requests) {
 					blocked = append(blocked, pipeline{replica, follower, term})
 				}
 			}
@@ -253,7 +253,7 @@ func (v *failureTrace) canElectDespite(blocked []pipeline, m *model) bool {
 // answeredHeartbeat reports whether a follower's reply to a heartbeat reached the leader in an interval.
 func (v *failureTrace) answeredHeartbeat(leader, follower int, begin, end time.Duration) bool {
 	return slices.ContainsFunc(v.sent, func(x *exchange) bool {
-		return x.from == leader && x.to == follower && x.isHeartbeat() && begin <= x.end && x.end <= end
+		return x.from == leader && x.to == follower && x.isDedicatedHeartbeat() && begin <= x.end && x.end <= end
 	})
 }
 

@@ -37,6 +37,10 @@ type model struct {
 
 	// heartbeat is the shortest time between two equal heartbeats to a follower, or 0.
 	heartbeat time.Duration
+	// declaredHeartbeat is [Config.Heartbeat].
+	declaredHeartbeat time.Duration
+	// heartbeatStyle says whether leaders send dedicated heartbeats.
+	heartbeatStyle heartbeatStyle
 	// longestRequestGap is this cluster's value for [Checker.LongestRequestGap].
 	longestRequestGap time.Duration
 	// lastBacktrack is this cluster's value for [Checker.LastBacktrack].
@@ -49,7 +53,6 @@ type model struct {
 	termsReplied  bool // at least one reply to AppendEntries had a term
 	commitsShown  bool // leaders send their commit index
 	hadTwoLeaders bool // two replicas have sent AppendEntries in one term
-	hasKeepAlives bool // leaders send heartbeats without a log position, see keepalives.go
 
 	elected []time.Duration // when replicas became leader, in ascending order
 	// emptySnapshot is the first snapshot without data, or nil.
@@ -138,19 +141,20 @@ type ackKind struct {
 	ownTermOnly bool // count only entries created in that term, which a quorum suffices to commit (§5.4.2)
 }
 
-func newModel(shown []State, vars []*instanceVars, members raftiface.Membership) *model {
+func (c *Checker) newModel(members raftiface.Membership) *model {
 	m := &model{
-		shown:        shown,
-		vars:         vars,
-		members:      newConfigurations(members),
-		wellPlaced:   map[int]int{},
-		leaders:      map[int]*leader{},
-		predecessors: map[Entry]observedTerm{},
-		acks:         map[ackKind][]int{},
-		arrivals:     map[*raftiface.Message]arrival{},
+		shown:             c.shown,
+		vars:              c.variables.instances,
+		declaredHeartbeat: c.config.Heartbeat,
+		members:           newConfigurations(members),
+		wellPlaced:        map[int]int{},
+		leaders:           map[int]*leader{},
+		predecessors:      map[Entry]observedTerm{},
+		acks:              map[ackKind][]int{},
+		arrivals:          map[*raftiface.Message]arrival{},
 	}
-	for range shown {
-		m.replicas = append(m.replicas, newReplica(len(shown)))
+	for range c.shown {
+		m.replicas = append(m.replicas, newReplica(len(c.shown)))
 	}
 	return m
 }

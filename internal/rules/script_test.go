@@ -89,9 +89,15 @@ func (s *script) answerAtOnce(request *trace.Message, reply *trace.Message) {
 	s.at += 2 * time.Millisecond
 }
 
-// rejectHeartbeats lets replica 2 reject three heartbeats, 50 ms apart. After another time, unless it is 0, replica 2
-// requests votes.
+// rejectHeartbeats is rejectHeartbeatsNow once the leader has had time to send dedicated heartbeats.
 func (s *script) rejectHeartbeats(after time.Duration) {
+	s.at += time.Second
+	s.rejectHeartbeatsNow(after)
+}
+
+// rejectHeartbeatsNow lets replica 2 reject three heartbeats, 50 ms apart. After another time, unless it is 0,
+// replica 2 requests votes.
+func (s *script) rejectHeartbeatsNow(after time.Duration) {
 	for range 3 {
 		s.answerAtOnce(appendEntries(1, entry(1, 1), 1), no(1))
 	}

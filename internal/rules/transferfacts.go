@@ -77,7 +77,7 @@ func heartbeatCancelsTimeoutNow(v *failureTrace) bool {
 		return false
 	}
 	return slices.ContainsFunc(v.receivedBy(timeoutNow.to), func(x *exchange) bool {
-		return x.isHeartbeat() && x.overlaps(timeoutNow.begin, timeoutNow.end)
+		return x.isDedicatedHeartbeat() && x.overlaps(timeoutNow.begin, timeoutNow.end)
 	})
 }
 

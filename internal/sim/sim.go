@@ -175,6 +175,7 @@ func New(config Config, system Hooks) *Sim {
 	checks.Members = raftiface.AllVoters(cmp.Or(config.Members, config.Replicas))
 	checks.Efficient = config.Implementation.Efficient
 	checks.Features = config.Implementation.Features
+	checks.Heartbeat = config.Implementation.Timing.Heartbeat
 	checks.Ignored = config.Ignored
 	checks.Watch = config.Watch
 	s := &Sim{
