@@ -58,6 +58,35 @@ func longDivergence(c *cluster.Cluster) {
 	took := c.Now() - begin - 2*c.Heartbeat()
 	c.WarnIfAbove(fmt.Sprintf("round trips until %d entries of %d terms were replaced", terms*entries, terms),
 		int(took/(2*delay)), 2*usual+2*terms+entries+20)
+
+	if c.WaitApplied(last, 3, 0) {
+		interruptRepair(c, entries)
+	}
+}
+
+// interruptRepair makes a log diverge again, and crashes its replica soon after it has rejoined. A leader that
+// backtracks slowly is then still repairing the log, and must resume the repair and its heartbeats when the replica is
+// back.
+func interruptRepair(c *cluster.Cluster, entries int) {
+	const heartbeatsBeforeCrash, heartbeatsOfOutage = 3, 40
+	diverged := c.CheckOneLeader()
+	pair := []int{c.NextAfter(diverged, 1), c.NextAfter(diverged, 2)}
+	c.Disconnect(diverged)
+	c.StartMany(diverged, entries)
+	c.Sleep(c.Heartbeat()) // It persists them.
+	c.Crash(diverged)
+	c.Heal()
+
+	commitMany(c, pair, entries)
+	c.Reboot(c.CheckOneLeader(pair...)) // The next leader starts with nextIndex after those entries.
+	c.Commit(2)
+
+	c.Restart(diverged)
+	c.Sleep(heartbeatsBeforeCrash * c.Heartbeat())
+	c.Crash(diverged)
+	c.Sleep(heartbeatsOfOutage * c.Heartbeat())
+	c.Restart(diverged)
+	c.Commit(3)
 }
 
 // leadAlone restarts a replica, lets it win an election with another replica's vote, and
