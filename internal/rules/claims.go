@@ -144,7 +144,7 @@ func (m *model) recordAppendReply(s sentMessage) {
 	isToCurrentLeader := s.request.Term == s.Term && s.Term == r.leaderTerm
 	if isToCurrentLeader && m.arrivals[s.request].at == s.event.At && m.mustRestartTimer(s) {
 		r.contacts = leaderContacts{previous: r.contacts.last, last: s.event.At}
-		r.contacts.rejectedEntries = !s.Yes && !isDedicatedHeartbeat(s.request)
+		r.contacts.heartbeatWasOverdue = m.heartbeatStyle == dedicatedHeartbeats && rejectsEntries(s)
 	}
 	if s.Yes && s.request.Term < r.leaderTerm {
 		r.staleAck = claim{term: s.request.Term, event: s.event}

@@ -3,6 +3,7 @@ package rules
 import (
 	"time"
 
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -15,7 +16,8 @@ import (
 const maxHeartbeatGap = 2
 
 // maxReplyWait is how long a leader may wait for the reply to a dedicated heartbeat, and then back off, before the
-// interval to the next one begins. A call fails after at most seven seconds.
+// interval to the next one begins. A call fails after at most seven seconds. [heartbeatStatus] has an exception for
+// followers that were down.
 const maxReplyWait = 10 * time.Second
 
 // A heartbeatStyle is what a run has shown about the heartbeats of a Raft.
@@ -31,6 +33,11 @@ const (
 // ordinary heartbeat looks the same while nextIndex is 1.
 func isDedicatedHeartbeat(request *raftiface.Message) bool {
 	return request.Kind == raftiface.MessageAppendEntries && request.Prev.Index <= 0 && len(request.Entries) == 0
+}
+
+// rejectsEntries reports whether a reply rejects an AppendEntries other than a dedicated heartbeat.
+func rejectsEntries(reply sentMessage) bool {
+	return !reply.Yes && !isDedicatedHeartbeat(reply.request)
 }
 
 // A heartbeatSearch follows a leader's requests to one follower. It looks for a request with a log position, then a
@@ -62,9 +69,9 @@ func (search *heartbeatSearch) advance(request *raftiface.Message) bool {
 
 // A heartbeatStatus describes the latest dedicated heartbeat from a leader to a follower. The zero value means none.
 type heartbeatStatus struct {
-	at time.Duration // when it was sent, or when its reply arrived
-	// awaited is the heartbeat until its reply arrives. It is nil if the follower was down when it was sent: a
-	// restarted follower waits for a whole election timeout, and a leader must not back off for longer than that.
+	at time.Duration // when it was sent, or when awaited became nil
+	// awaited is the heartbeat until its reply arrives. It is nil if the follower was down when it was sent or when it
+	// arrived: a restarted follower waits for a whole election timeout, and must hear from the leader within it.
 	awaited *raftiface.Message
 	// wasSlow means that the round trip used up a significant part of the follower's election timeout.
 	wasSlow bool
@@ -82,12 +89,23 @@ func (m *model) trackDedicatedHeartbeats(s sentMessage) {
 
 	found := follower.heartbeatSearch.advance(s.Message)
 	if found {
-		m.heartbeatStyle = dedicatedHeartbeats
+		m.recognizeDedicatedHeartbeats()
 	}
-	// No follower has timed out here, so a long declared interval deserves the benefit of the doubt.
-	if m.heartbeatStyle == unknownHeartbeats && m.isHeartbeatOverdue(s.to, s.Term, s.event.At-m.declaredHeartbeat) {
+	// The style affects all followers, so the leader gets the whole declared gap before it is decided.
+	if m.heartbeatStyle == unknownHeartbeats && m.isHeartbeatOverdue(s.to, s.Term, s.event.At, m.declaredGap()) {
 		m.heartbeatStyle = ordinaryHeartbeats
 	}
+}
+
+// recognizeDedicatedHeartbeats records that the Raft has dedicated heartbeats. It discards the contacts from a time
+// when they looked ordinary, because those include rejections that did not have to restart the timer.
+func (m *model) recognizeDedicatedHeartbeats() {
+	if m.heartbeatStyle == ordinaryHeartbeats {
+		for _, r := range m.replicas {
+			r.contacts = leaderContacts{}
+		}
+	}
+	m.heartbeatStyle = dedicatedHeartbeats
 }
 
 // recordHeartbeatReply records the delivery of a reply to AppendEntries if it answers the latest dedicated heartbeat.
@@ -99,26 +117,41 @@ func (m *model) recordHeartbeatReply(reply sentMessage) {
 	}
 }
 
+// recordUnreachableHeartbeat records that a message found its receiver down, if it is the latest dedicated heartbeat.
+func (m *model) recordUnreachableHeartbeat(e trace.Event) {
+	latest := &m.replicas[e.From].peers[e.To].lastHeartbeat
+	if latest.awaited == e.Message.Raft && m.replicas[e.To].halted {
+		*latest = heartbeatStatus{at: e.At}
+	}
+}
+
+// measuredGap returns the time allowed between dedicated heartbeats, judging by the run so far.
+func (m *model) measuredGap() time.Duration {
+	return maxHeartbeatGap * max(m.heartbeat, raftiface.DefaultHeartbeat)
+}
+
+// declaredGap is measuredGap, or longer if the implementation declares a longer interval.
+func (m *model) declaredGap() time.Duration {
+	return max(m.measuredGap(), maxHeartbeatGap*m.declaredHeartbeat)
+}
+
 // isHeartbeatOverdue reports whether the leader of a term has sent no dedicated heartbeat to a follower for too long.
-func (m *model) isHeartbeatOverdue(follower, term int, now time.Duration) bool {
+// gapAfterReply is the time allowed if the follower answered the latest one promptly, or was down.
+func (m *model) isHeartbeatOverdue(follower, term int, now, gapAfterReply time.Duration) bool {
 	l := m.leaders[term]
 	if l == nil {
 		return false
 	}
 
-	usualGap := maxHeartbeatGap * max(m.heartbeat, raftiface.DefaultHeartbeat)
-	declaredGap := max(usualGap, maxHeartbeatGap*m.declaredHeartbeat)
 	switch latest := m.replicas[l.replica].peers[follower].lastHeartbeat; {
 	case latest.at < l.event.At: // There has been none in this term.
-		return now > l.event.At+declaredGap
+		return now > l.event.At+m.declaredGap()
 	case latest.awaited != nil:
-		return now > latest.at+maxReplyWait+declaredGap
+		return now > latest.at+maxReplyWait+m.declaredGap()
 	case latest.wasSlow:
-		return now > latest.at+declaredGap
+		return now > latest.at+m.declaredGap()
 	default:
-		// The follower has had a whole election timeout. If that ends before the next heartbeat, the interval is too
-		// long, whatever the implementation declares.
-		return now > latest.at+usualGap
+		return now > latest.at+gapAfterReply
 	}
 }
 
@@ -126,8 +159,10 @@ func (m *model) isHeartbeatOverdue(follower, term int, now time.Duration) bool {
 // timer. A leader that suspends its dedicated heartbeats while it backtracks leaves the follower with nothing but
 // rejected requests, so those count again. Until the run has shown otherwise, any Raft may have such heartbeats.
 func (m *model) mustRestartTimer(reply sentMessage) bool {
-	if reply.Yes || isDedicatedHeartbeat(reply.request) || m.heartbeatStyle == ordinaryHeartbeats {
+	if !rejectsEntries(reply) || m.heartbeatStyle == ordinaryHeartbeats {
 		return true
 	}
-	return m.isHeartbeatOverdue(reply.from, reply.Term, reply.event.At)
+	// After a prompt reply or a restart, the follower has a whole election timeout. If that ends before the next
+	// heartbeat, the interval is too long, whatever the implementation declares.
+	return m.isHeartbeatOverdue(reply.from, reply.Term, reply.event.At, m.measuredGap())
 }

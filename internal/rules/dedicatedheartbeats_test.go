@@ -78,6 +78,14 @@ func TestRejectionsMustRestartTheTimerOnceDedicatedHeartbeatsAreOverdue(t *testi
 			s.add(trace.Booted, 2, -1, nil)
 			s.at += time.Second
 		}, ElectionTimeout},
+		"the follower crashed while the last one was in flight": {func(s *script) {
+			heartbeat := dedicated()
+			s.add(trace.Sent, 0, 2, heartbeat)
+			s.add(trace.Halted, 2, -1, nil)
+			s.add(trace.Unreachable, 0, 2, heartbeat)
+			s.add(trace.Booted, 2, -1, nil)
+			s.at += time.Second
+		}, ElectionTimeout},
 		"the last one was lost long ago": {func(s *script) {
 			s.add(trace.Sent, 0, 2, dedicated())
 			s.at += maxReplyWait + time.Second
@@ -149,6 +157,39 @@ func TestOverdueHeartbeatsDoNotExplainAnElectionAfterAcceptedRequests(t *testing
 	require.NotNil(t, invalid)
 	require.Equal(t, ElectionTimeout, invalid.Rule)
 	require.NotContains(t, strings.Join(invalid.Facts, "\n"), "was overdue")
+}
+
+func TestDedicatedHeartbeatsThatAreRecognizedLateStillExemptRejections(t *testing.T) {
+	s := elected()
+	s.at += time.Second
+	s.request(0, 3, probe(), nil)        // So far, the heartbeats look ordinary.
+	s.add(trace.Sent, 0, 2, dedicated()) // It is lost.
+	s.rejectHeartbeatsNow(0)
+	s.request(0, 3, dedicated(), nil)
+	s.request(0, 3, probe(), nil)
+	s.request(2, 4, requestVote(2, Entry{}), no(2))
+
+	s.requireInvalid(t, "", raftiface.AllVoters(5))
+}
+
+func TestHeartbeatsOnlyLookOrdinaryAfterTheDeclaredGap(t *testing.T) {
+	const declared = time.Second
+	for silence, isExempt := range map[time.Duration]bool{declared * 3 / 2: true, declared * 5 / 2: false} {
+		t.Run(silence.String(), func(t *testing.T) {
+			s := elected()
+			s.request(0, 3, dedicated(), yes(1))
+			s.add(trace.Sent, 0, 2, dedicated()) // It is lost.
+			s.at += silence
+			s.request(0, 3, probe(), nil)
+			s.rejectHeartbeatsNow(30 * time.Millisecond)
+
+			invalid := s.checkWithHeartbeat(declared)
+			require.Equal(t, isExempt, invalid == nil)
+			if !isExempt {
+				require.Equal(t, ElectionTimeout, invalid.Rule)
+			}
+		})
+	}
 }
 
 // checkWithHeartbeat returns the first invalid message of a Raft that declares a heartbeat interval, or nil.

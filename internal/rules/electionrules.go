@@ -89,7 +89,7 @@ func checkTimeout(m *model, s sentMessage) *InvalidMessage {
 		"replica %d requests votes in term %d, but answered messages from the leader of term %d at %.6fs and %.6fs. "+
 			"Each of them must restart the election timer, even if the replica rejects its entries",
 		s.from, s.Term, r.leaderTerm, r.contacts.previous.Seconds(), r.contacts.last.Seconds())
-	if m.heartbeatStyle == dedicatedHeartbeats && r.contacts.rejectedEntries {
+	if r.contacts.heartbeatWasOverdue {
 		return invalid.addCause("the leader also sends heartbeats without a log position, but the next one to this " +
 			"replica was overdue. A leader must keep sending heartbeats to a follower whose log it is repairing")
 	}

@@ -45,9 +45,10 @@ type inbox struct {
 // leaderContacts has the times of the last two requests from its leader that a follower answered in the instant of
 // their arrival, and that must restart its election timer. A time is 0 if there is no such request.
 type leaderContacts struct {
-	previous        time.Duration
-	last            time.Duration
-	rejectedEntries bool // the last reply rejected a request other than a dedicated heartbeat
+	previous time.Duration
+	last     time.Duration
+	// heartbeatWasOverdue means that the last request only counts because the leader's dedicated heartbeat was late.
+	heartbeatWasOverdue bool
 }
 
 // createdLocally is lower than every save count, so an entry with this value always counts as persisted.

@@ -210,6 +210,10 @@ func (m *model) update(e trace.Event) {
 		if e.Message.Raft != nil {
 			m.recordDelivered(e, e.Message.Raft)
 		}
+	case trace.Unreachable:
+		if e.Message.Raft != nil {
+			m.recordUnreachableHeartbeat(e)
+		}
 	}
 }
 
