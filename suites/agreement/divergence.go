@@ -10,9 +10,9 @@ import (
 
 // longDivergence makes two logs diverge by hundreds of entries of many terms. Then it
 // delays all messages, so that it can count the round trips until the logs are identical.
+// Finally, it disturbs further repairs with crashes and lost replies.
 func longDivergence(c *cluster.Cluster) {
 	const terms, entries = 10, 40
-	const delay = 20 * time.Millisecond
 	var lone, voter, away int
 	inOneTerm(c, func(leader int) (complete bool) {
 		lone = leader
@@ -41,6 +41,25 @@ func longDivergence(c *cluster.Cluster) {
 		c.Reboot(leader)
 	}
 	c.Commit(2)
+
+	// The round trips are computed from the elapsed time, so a delayed lock would count as one.
+	var last cluster.Proposal
+	c.WithoutStalls(func() { last = countRoundTrips(c, lone, terms, entries) })
+
+	diverged := lone // A slow leader is still repairing that log.
+	if isRepaired := c.WaitApplied(last, 3, 0); isRepaired {
+		diverged = divergeAgain(c, entries)
+		c.Restart(diverged)
+	}
+	interruptRepair(c, diverged)
+	stallRepair(c, divergeAgain(c, 1))
+}
+
+// countRoundTrips delays all messages, restarts a replica whose log conflicts in the given number of terms and entries
+// per term, and warns if the repair is slow. It returns the last command, which that replica may not have applied yet.
+func countRoundTrips(c *cluster.Cluster, lone, terms, entries int) cluster.Proposal {
+	const delay = 20 * time.Millisecond
+	pair := c.Others(lone)
 	c.SetNetwork(labrpc.Conditions{Delay: delay})
 	c.Commit(2)
 	begin := c.Now()
@@ -53,40 +72,13 @@ func longDivergence(c *cluster.Cluster) {
 	begin = c.Now()
 	c.Restart(lone)
 	// The cost check below reports a longer time.
-	c.Until(2*terms*entries*2*delay, func() bool { return c.WaitApplied(last, 3, 0) || !stillLeads(c, last) })
+	timeout := time.Duration(2*terms*entries) * 2 * delay
+	c.Until(timeout, func() bool { return c.WaitApplied(last, 3, 0) || !stillLeads(c, last) })
 	c.Require(ok && stillLeads(c, last), "the leader changed while the round trips were counted")
 	took := c.Now() - begin - 2*c.Heartbeat()
 	c.WarnIfAbove(fmt.Sprintf("round trips until %d entries of %d terms were replaced", terms*entries, terms),
 		int(took/(2*delay)), 2*usual+2*terms+entries+20)
-
-	if c.WaitApplied(last, 3, 0) {
-		interruptRepair(c, entries)
-	}
-}
-
-// interruptRepair makes a log diverge again, and crashes its replica soon after it has rejoined. A leader that
-// backtracks slowly is then still repairing the log, and must resume the repair and its heartbeats when the replica is
-// back.
-func interruptRepair(c *cluster.Cluster, entries int) {
-	const heartbeatsBeforeCrash, heartbeatsOfOutage = 3, 40
-	diverged := c.CheckOneLeader()
-	pair := []int{c.NextAfter(diverged, 1), c.NextAfter(diverged, 2)}
-	c.Disconnect(diverged)
-	c.StartMany(diverged, entries)
-	c.Sleep(c.Heartbeat()) // It persists them.
-	c.Crash(diverged)
-	c.Heal()
-
-	commitMany(c, pair, entries)
-	c.Reboot(c.CheckOneLeader(pair...)) // The next leader starts with nextIndex after those entries.
-	c.Commit(2)
-
-	c.Restart(diverged)
-	c.Sleep(heartbeatsBeforeCrash * c.Heartbeat())
-	c.Crash(diverged)
-	c.Sleep(heartbeatsOfOutage * c.Heartbeat())
-	c.Restart(diverged)
-	c.Commit(3)
+	return last
 }
 
 // leadAlone restarts a replica, lets it win an election with another replica's vote, and

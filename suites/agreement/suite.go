@@ -164,8 +164,9 @@ var Suite = scenario.Suite{
 			Run:      figure8Committed,
 		},
 		{
-			Name:     "LongDivergence",
-			Claim:    "Logs that diverged by hundreds of entries over many terms become identical in few round trips.",
+			Name: "LongDivergence",
+			Claim: "Logs that diverged by hundreds of entries over many terms become identical in few round trips. " +
+				"The repair resumes after the follower crashes or its replies are lost.",
 			Paper:    "§5.3, end",
 			Replicas: 3,
 			Run:      longDivergence,
