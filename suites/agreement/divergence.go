@@ -10,7 +10,7 @@ import (
 
 // longDivergence makes two logs diverge by hundreds of entries of many terms. Then it
 // delays all messages, so that it can count the round trips until the logs are identical.
-// Finally, it disturbs further repairs with crashes and lost replies.
+// Finally, it crashes followers or drops their replies while they are catching up.
 func longDivergence(c *cluster.Cluster) {
 	const terms, entries = 10, 40
 	var lone, voter, away int
@@ -46,17 +46,17 @@ func longDivergence(c *cluster.Cluster) {
 	var last cluster.Proposal
 	c.WithoutStalls(func() { last = countRoundTrips(c, lone, terms, entries) })
 
-	diverged := lone // A slow leader is still repairing that log.
-	if isRepaired := c.WaitApplied(last, 3, 0); isRepaired {
+	diverged := lone // With a slow leader, it is still catching up.
+	if hasCaughtUp := c.WaitApplied(last, 3, 0); hasCaughtUp {
 		diverged = divergeAgain(c, entries)
 		c.Restart(diverged)
 	}
-	interruptRepair(c, diverged)
-	stallRepair(c, divergeAgain(c, 1))
+	interruptCatchUp(c, diverged)
+	blockCatchUp(c, divergeAgain(c, 1))
 }
 
 // countRoundTrips delays all messages, restarts a replica whose log conflicts in the given number of terms and entries
-// per term, and warns if the repair is slow. It returns the last command, which that replica may not have applied yet.
+// per term, and warns if it catches up slowly. It returns the last command, which the replica may still lack.
 func countRoundTrips(c *cluster.Cluster, lone, terms, entries int) cluster.Proposal {
 	const delay = 20 * time.Millisecond
 	pair := c.Others(lone)

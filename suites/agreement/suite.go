@@ -166,7 +166,7 @@ var Suite = scenario.Suite{
 		{
 			Name: "LongDivergence",
 			Claim: "Logs that diverged by hundreds of entries over many terms become identical in few round trips. " +
-				"The repair resumes after the follower crashes or its replies are lost.",
+				"The follower catches up even if it crashes or its replies are lost.",
 			Paper:    "§5.3, end",
 			Replicas: 3,
 			Run:      longDivergence,

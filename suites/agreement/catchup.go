@@ -2,7 +2,7 @@ package agreement
 
 import "github.com/raftcheck/raftcheck/internal/cluster"
 
-// The steps in this file disturb the repair of a follower's log in a cluster of three replicas.
+// The steps in this file inject faults while a follower is catching up, in a cluster of three replicas.
 
 // heartbeatsOfOutage is a follower's minimum outage, in heartbeat intervals. It gives a leader time to back off.
 const heartbeatsOfOutage = 40
@@ -25,9 +25,9 @@ func divergeAgain(c *cluster.Cluster, entries int) (diverged int) {
 	return diverged
 }
 
-// interruptRepair crashes a follower twice: while the leader looks for the last entry on which their logs agree, and
-// once it has applied some missing entries. If the leader stays, it must finish the repair without a new command.
-func interruptRepair(c *cluster.Cluster, diverged int) {
+// interruptCatchUp crashes a follower twice: while the leader looks for the last entry on which their logs agree, and
+// once it has applied some missing entries. If the leader stays, the follower must catch up without a new command.
+func interruptCatchUp(c *cluster.Cluster, diverged int) {
 	const backlog = 200 // entries; several batches in many Rafts
 	crashBeforeRepliesArrive(c, diverged)
 
@@ -38,7 +38,7 @@ func interruptRepair(c *cluster.Cluster, diverged int) {
 	c.Sleep(heartbeatsOfOutage * c.Heartbeat())
 	c.Restart(diverged)
 
-	// If this times out, the second crash interrupts an earlier stage of the repair.
+	// If this times out, the second crash interrupts an earlier stage of the catch-up.
 	c.Until(c.ElectionTimeout(), func() bool { return c.Applied(diverged) >= first })
 	c.Crash(diverged)
 	c.Sleep(heartbeatsOfOutage * c.Heartbeat())
@@ -50,8 +50,8 @@ func interruptRepair(c *cluster.Cluster, diverged int) {
 }
 
 // crashBeforeRepliesArrive gives a follower time to answer its leader, but delivers the replies only after crashing it.
-// So even a leader that needs a single rejection cannot finish the repair first. A leader that is still backing off may
-// not have begun it.
+// So even a leader that needs a single rejection cannot finish backtracking first. A leader that is still backing off
+// may not have begun.
 func crashBeforeRepliesArrive(c *cluster.Cluster, follower int) {
 	const heartbeatsBeforeCrash = 3
 	for _, other := range c.Others(follower) {
@@ -64,10 +64,10 @@ func crashBeforeRepliesArrive(c *cluster.Cluster, follower int) {
 	}
 }
 
-// stallRepair restarts a follower after an outage, and drops all its messages for longer than its election timeout.
+// blockCatchUp restarts a follower after an outage, and drops all its messages for longer than its election timeout.
 // However quickly the leader backtracks, the Election Timeout rule can then see whether the follower campaigns while it
 // hears from that leader. Dedicated heartbeats only have to resume in time, since their replies are lost too.
-func stallRepair(c *cluster.Cluster, diverged int) {
+func blockCatchUp(c *cluster.Cluster, diverged int) {
 	for _, other := range c.Others(diverged) {
 		c.CutLink(diverged, other)
 	}
