@@ -91,7 +91,7 @@ func checkTimeout(m *model, s sentMessage) *InvalidMessage {
 		s.from, s.Term, r.leaderTerm, r.contacts.previous.Seconds(), r.contacts.last.Seconds())
 	if r.contacts.heartbeatWasOverdue {
 		return invalid.addCause("the leader also sends heartbeats without a log position, but the next one to this " +
-			"replica was overdue. A leader must keep sending heartbeats to a follower whose log it is repairing")
+			"replica was overdue. A leader must keep sending heartbeats to a follower that is catching up")
 	}
 	return invalid
 }
