@@ -23,6 +23,7 @@
 //	diagnose.go                why virtual time has stopped
 //	locks.go                   the holders and waiters of mutexes
 //	lockdelay.go               the hook that delays goroutines before they lock
+//	lazyinit.go                the locks that this hook ignores, so that a run does not depend on earlier ones
 //	exact.go                   seeds, garbage collection, panics and exits under the patched runtime
 //	output.go, assignments.go  capturing what the implementation prints and assigns
 package bubble

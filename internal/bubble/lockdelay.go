@@ -130,7 +130,8 @@ func skipLastWrapper(at hooks.Callers) hooks.Callers {
 }
 
 // lockPlaceOf builds a LockPlace from the first two frames outside package sync: the function that locks, and its
-// caller. It returns the zero LockPlace if raftcheck or the standard library locks the mutex.
+// caller. It returns a place without an ID if raftcheck or the standard library locks the mutex, or if
+// [frame.initializesLazily] exempts it.
 func lockPlaceOf(at hooks.Callers, point hooks.Point) (p LockPlace) {
 	if point == hooks.AfterUnlock && !isExplicitUnlock(at) {
 		return p
@@ -143,6 +144,8 @@ func lockPlaceOf(at hooks.Callers, point hooks.Point) (p LockPlace) {
 		isCaller := p.Line != "" // The function that locks was the previous frame.
 		pkg := frameOf(f).importPath()
 		switch {
+		case !isCaller && frameOf(f).initializesLazily():
+			return p
 		case !isCaller && (pkg == "sync" || pkg == "internal/sync"):
 			continue
 		case !frameOf(f).isForeign():
