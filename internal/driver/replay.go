@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/results"
 	"github.com/raftcheck/raftcheck/internal/rules"
@@ -147,11 +148,23 @@ func compareTraces(labelA string, a []runfile.Event, labelB string, b []runfile.
 	b = slices.DeleteFunc(slices.Clone(b), isPrinted)
 	for i := range max(len(a), len(b)) {
 		if i == min(len(a), len(b)) || reproducible(a[i]) != reproducible(b[i]) {
-			return fmt.Sprintf("first difference at event %d\n    %-12s %s\n    %-12s %s",
-				i+1, labelA, describeEvent(a, i), labelB, describeEvent(b, i))
+			return fmt.Sprintf("first difference at event %d\n    %-12s %s\n    %-12s %s%s",
+				i+1, labelA, describeEvent(a, i), labelB, describeEvent(b, i), describeTinyShift(a, b, i))
 		}
 	}
 	return ""
+}
+
+// describeTinyShift returns another line if the events at an index differ in time by less than describeEvent shows.
+func describeTinyShift(a, b []runfile.Event, i int) string {
+	if i == min(len(a), len(b)) {
+		return ""
+	}
+	shift := (a[i].At - b[i].At).Abs()
+	if shift == 0 || shift >= time.Microsecond {
+		return ""
+	}
+	return fmt.Sprintf("\n    their times differ by %v", shift)
 }
 
 // reproducible returns an event without the fields that differ between executions of the same run.

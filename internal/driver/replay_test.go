@@ -51,6 +51,15 @@ func TestDifferenceShowsContents(t *testing.T) {
 	require.Regexp(t, "Success:true.*\n.*Success:false", compareTraces("a", a, "b", b))
 }
 
+func TestDifferenceInTimeIsNotLostToRounding(t *testing.T) {
+	a := []runfile.Event{{At: 1001, Kind: trace.Halted}}
+	b := []runfile.Event{{At: 1003, Kind: trace.Halted}}
+	require.Contains(t, compareTraces("a", a, "b", b), "their times differ by 2ns")
+
+	b[0].At = 2001
+	require.NotContains(t, compareTraces("a", a, "b", b), "their times")
+}
+
 func TestShiftedLinesLeaveATraceTheSame(t *testing.T) {
 	before := trace.Event{Kind: trace.Stalled, Text: "waited 1ms at raft.go:99"}
 	after := trace.Event{Kind: trace.Stalled, Text: "waited 1ms at raft.go:100"}
