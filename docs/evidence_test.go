@@ -91,6 +91,7 @@ var findings = map[string][]finding{
 			words: "pysyncobj power-loss.json", property: "Linearizability",
 			anomaly: checker.LostWrite, pattern: `journal`,
 		},
+		{words: "stuck_follower.py", pattern: `applied 50 of 50 commands\n.*applied 0 of 100 commands`},
 		{words: "pysyncobj large-value.json", property: "Service Liveness", pattern: `mmap slice assignment`},
 		{words: "pysyncobj late-answer.json", property: "Service Liveness", pattern: `assert idx > self`},
 		{words: "pysyncobj silent-connection.json", property: "Service Liveness", pattern: `TCP 4321`},
