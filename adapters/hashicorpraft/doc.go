@@ -92,7 +92,7 @@
 //
 // # Replay
 //
-// The library selects at random between ready channels, and draws timeouts from the global source of
+// The library selects at random between ready channels, and generates timeouts with the global source of
 // math/rand. So a seed gives the same run only with raftcheck exact. Even then, runs with more than eight
 // concurrent reads may differ, as in reads/ServiceBehind: the library iterates over a map whose keys are
 // pointers to those reads.

@@ -16,7 +16,7 @@ from pysyncobj.node import Node
 NAMES = ["a", "b", "c"]
 TICKS_PER_SECOND = 20
 WAIT_SECONDS = 120  # By default, the leader compacts its log after 300 seconds, and then sends a snapshot instead.
-KILOBYTE = "x" * 1000  # By default, a batch has 64 KiB.
+KILOBYTE = "x" * 1000  # By default, a batch holds up to 64 KiB.
 
 
 class Link(transport.Transport):

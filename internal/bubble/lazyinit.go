@@ -6,11 +6,10 @@ import (
 )
 
 // Lazy initialization takes locks in the first run of a process that it does not take in later runs. Delaying such a
-// lock, or just counting it, would make a seed's run depend on the runs before it. Whole programs start a new
-// process for each run, and have a list of their own: incidentalPrefixes in internal/goruntime/machine.
+// lock, or just counting it, would make a seed's run depend on the runs before it.
 
-// serializers are the modules that analyze each type on first use, and cache the result in a package variable. The
-// standard library's encoders do the same, but their locks are never delayed.
+// serializers are common modules that analyze each type on first use, and cache the result in a package variable.
+// The standard library's encoders do the same, but their locks are never delayed.
 var serializers = []string{
 	"github.com/fxamacker/cbor",
 	"github.com/goccy/go-json",
@@ -27,9 +26,11 @@ var serializers = []string{
 // initializesLazily reports whether the frame belongs to a serializer, a sync.Once, a sync.Pool, or the first use of a
 // sync.Map. A Pool locks on first use, and again after each garbage collection.
 //
-// A frame does not show whether a Once is global, so one that belongs to a replica is not delayed either. The function
-// that a Once calls and the writes to a Map are still delayed, because those delays expose races, for example in a
-// shutdown or in a table of waiting clients.
+// A frame does not show whether a Once is global, so one that belongs to a replica is exempt too. Locks inside the
+// function passed to Once.Do are still delayed, as are writes to a Map, because that exposes races in a shutdown or in
+// a table of waiting clients. If that Once or Map is global, the first run of a process can therefore still differ.
+//
+// Whole programs exempt similar locks; see incidentalPrefixes in internal/goruntime/machine.
 func (f frame) initializesLazily() bool {
 	switch pkg, receiver := f.method(); pkg {
 	case "sync":

@@ -61,9 +61,9 @@ func cachedLockPlace(at hooks.Callers, point hooks.Point) LockPlace {
 // whether it has let the goroutine sleep. DelayLocks needs the runtime of raftcheck exact, and must be called before
 // other goroutines start.
 //
-// Two kinds of locks are left out. A delay before the first lock of a call would only make this call later. And a
-// goroutine that was just delayed continues until it blocks, so that code with many locks is not delayed longer than
-// other code.
+// Besides those of lazy initialization, two kinds of locks are left out. A delay before the first lock of a call would
+// only make this call later. And a goroutine that was just delayed continues until it blocks, so that code with many
+// locks is not delayed longer than other code.
 func DelayLocks(delay func(at LockPlace, again bool) (slept bool)) {
 	if hooks.Locking == nil {
 		return

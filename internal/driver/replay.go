@@ -155,7 +155,8 @@ func compareTraces(labelA string, a []runfile.Event, labelB string, b []runfile.
 	return ""
 }
 
-// describeTinyShift returns another line if the events at an index differ in time by less than describeEvent shows.
+// describeTinyShift returns an extra line if the events at an index are less than a microsecond apart, which
+// describeEvent may round away.
 func describeTinyShift(a, b []runfile.Event, i int) string {
 	if i == min(len(a), len(b)) {
 		return ""
