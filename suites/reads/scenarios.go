@@ -88,6 +88,7 @@ func lateAnswers(c *cluster.Cluster) {
 			reached = true
 			for range keys {
 				w.putTo(next)
+				w.readOnce(old) // Its usual reader may still be waiting for a read from before the write.
 			}
 		}
 		c.Sleep(c.Scaled(200 * time.Millisecond))
