@@ -14,7 +14,7 @@ import (
 // own. A crash closes that disk, so the goroutines of a crashed instance, which keep running until they notice Kill,
 // cannot overwrite the state of the next instance.
 type storage struct {
-	onSaved func()                    // called just before Save returns, or nil; never changes during a run
+	onSaved func()                    // see [disk.reportSave]; may be nil, and never changes during a run
 	indexOf func(snapshot []byte) int // see [Hooks.SnapshotIndex]; may be nil
 
 	mu        sync.Mutex  // guards the fields below
@@ -63,6 +63,8 @@ type disk struct {
 	storage *storage
 	closed  bool        // the instance has crashed, so its saves are discarded
 	atCrash *savedState // the content at the crash; nil before the crash and after the first discarded save
+
+	unreported int // the number of saves that are stored, but for which onSaved has not been called
 }
 
 // A savedState is a copy of the content of a storage.
@@ -206,8 +208,29 @@ func (d *disk) Save(raftState, snapshot []byte) {
 	if after != nil {
 		after(saves)
 	}
-	if saves > 0 && d.storage.onSaved != nil {
+	d.reportSave() // After a crash, nothing is left to report.
+}
+
+// reportSave reports one stored save to the checks, and returns false if none is left. A replica must not rely on a
+// save before Save returns, so that is normally the time to report it.
+func (d *disk) reportSave() bool {
+	d.storage.mu.Lock()
+	found := d.unreported > 0
+	if found {
+		d.unreported--
+	}
+	d.storage.mu.Unlock()
+
+	if found && d.storage.onSaved != nil {
 		d.storage.onSaved()
+	}
+	return found
+}
+
+// reportInterruptedSaves reports the saves that have not returned when their instance crashes. Their content is
+// stored, so the next instance may rely on it.
+func (d *disk) reportInterruptedSaves() {
+	for d.reportSave() {
 	}
 }
 
@@ -239,6 +262,7 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 	if point == nil || point.atSave != s.saves {
 		after = s.prepareHooksLocked(raftState, snapshot)
 		s.storeLocked(raftState, snapshot)
+		d.unreported++
 		return after, s.saves
 	}
 
@@ -249,6 +273,7 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 		d.discardLocked(raftState, snapshot)
 	} else {
 		s.storeLocked(raftState, snapshot)
+		d.unreported++
 		d.closeLocked()
 	}
 	return func(int) { point.crash() }, s.saves

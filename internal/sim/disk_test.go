@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -105,5 +106,41 @@ func TestSlowStorage(t *testing.T) {
 				require.Equal(t, test.waits, <-saved > 0)
 			})
 		})
+	}
+}
+
+// The next instance may acknowledge what an interrupted save has stored. But when that save returns, it must not count
+// as a save of the next instance.
+func TestInterruptedSaveCountsAtTheCrash(t *testing.T) {
+	s := newIdle(func(config *Config, _ *Hooks) { config.Implementation.UnlockedSaves = true })
+	var reported atomic.Int32
+	s.nodes[0].storage.onSaved = func() { reported.Add(1) }
+
+	var whileSaving, afterCrash, afterReturn int32
+	s.Run(t, func() {
+		s.nodes[0].storage.setOnSave(func(int) { s.delaySave(0, 2*time.Second) })
+		go s.nodes[0].latest.Load().Disk.Save([]byte("state"), nil)
+		s.Sleep(time.Second)
+		whileSaving = reported.Load()
+		s.Crash(0)
+		afterCrash = reported.Load()
+		s.Sleep(2 * time.Second)
+		afterReturn = reported.Load()
+	})
+
+	require.Zero(t, whileSaving)
+	require.EqualValues(t, 1, afterCrash)
+	require.EqualValues(t, 1, afterReturn)
+}
+
+func TestSaveAtCrashPointCountsOnlyIfStored(t *testing.T) {
+	for before, want := range map[bool]int{beforeSave: 0, afterSave: 1} {
+		reported := 0
+		s := storage{onSaved: func() { reported++ }}
+		d := s.open()
+		s.setCrashPoint(1, before, d.reportInterruptedSaves)
+		d.Save([]byte("at the crash point"), nil)
+		d.Save([]byte("after the crash"), nil)
+		require.Equal(t, want, reported, "crash before the save: %t", before)
 	}
 }

@@ -125,6 +125,7 @@ func (in *Instance) end(isFault bool) bool {
 	}
 
 	in.disk.close()
+	in.disk.reportInterruptedSaves()
 	in.Net.Halt()
 	if before == up {
 		if in.crashed != nil {
