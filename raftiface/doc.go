@@ -102,7 +102,7 @@
 // bubble: not for files, sockets, or channels that were created in a package variable or
 // an init function.
 //
-// Use [Env.Rand] for random numbers, so that a seed always gives the same trace. Package
+// Use [Env.Rand] for random numbers, so that the seed determines them. Package
 // crypto/rand, which some libraries use, is seeded too, unless the test is parallel.
 //
 // A panic in a goroutine of the replica ends the process. The remaining scenarios then do
