@@ -28,7 +28,7 @@ type Observer struct {
 	checker   *Checker
 	failure   *Failure // the first failure, or nil
 	warnings  []*Failure
-	saves     []int // by replica, how many saves have returned
+	saves     []int // by replica, how many saves have returned, or may have survived a crash
 	causality causality
 
 	subscribers []func(trace.Event)

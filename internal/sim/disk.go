@@ -64,7 +64,8 @@ type disk struct {
 	closed  bool        // the instance has crashed, so its saves are discarded
 	atCrash *savedState // the content at the crash; nil before the crash and after the first discarded save
 
-	unreported int // the number of saves that are stored, but for which onSaved has not been called
+	unreported int  // the number of saves that are stored, but for which onSaved has not been called
+	isSyncing  bool // beginSave was called after the last stored save
 }
 
 // A savedState is a copy of the content of a storage.
@@ -228,15 +229,23 @@ func (d *disk) reportSave() bool {
 }
 
 // reportInterruptedSaves reports the saves that have not returned when their instance crashes. Their content is
-// stored, so the next instance may rely on it.
+// stored, so the next instance may rely on it. The same can be true of a program's unfinished sync: for example, a
+// write with O_DSYNC completes even if the process is killed.
 func (d *disk) reportInterruptedSaves() {
+	d.storage.mu.Lock()
+	if d.isSyncing {
+		d.unreported++
+	}
+	d.storage.mu.Unlock()
+
 	for d.reportSave() {
 	}
 }
 
-// beginSave crashes the node if the next save has a crash point before it.
+// beginSave announces the save for a program's sync, and crashes the node if that save has a crash point before it.
 func (d *disk) beginSave() {
 	d.storage.mu.Lock()
+	d.isSyncing = true
 	point := d.storage.point
 	crashesNow := !d.closed && point != nil && point.before && point.atSave == d.storage.saves+1
 	d.storage.mu.Unlock()
@@ -261,8 +270,7 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 	point := s.point
 	if point == nil || point.atSave != s.saves {
 		after = s.prepareHooksLocked(raftState, snapshot)
-		s.storeLocked(raftState, snapshot)
-		d.unreported++
+		d.storeLocked(raftState, snapshot)
 		return after, s.saves
 	}
 
@@ -272,11 +280,17 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 		d.closeLocked()
 		d.discardLocked(raftState, snapshot)
 	} else {
-		s.storeLocked(raftState, snapshot)
-		d.unreported++
+		d.storeLocked(raftState, snapshot)
 		d.closeLocked()
 	}
 	return func(int) { point.crash() }, s.saves
+}
+
+// storeLocked completes a save, which remains to be reported.
+func (d *disk) storeLocked(raftState, snapshot []byte) {
+	d.storage.storeLocked(raftState, snapshot)
+	d.unreported++
+	d.isSyncing = false
 }
 
 // storeLocked replaces the content, and remembers the caller if it erases the snapshot or rolls it back.

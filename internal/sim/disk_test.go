@@ -144,3 +144,25 @@ func TestSaveAtCrashPointCountsOnlyIfStored(t *testing.T) {
 		require.Equal(t, want, reported, "crash before the save: %t", before)
 	}
 }
+
+func TestInterruptedSyncCountsOnce(t *testing.T) {
+	for name, sync := range map[string]func(d *disk){
+		"the crash interrupts it": (*disk).beginSave,
+		"it has a crash point": func(d *disk) {
+			d.storage.setCrashPoint(1, beforeSave, func() {})
+			d.beginSave()
+		},
+		"it ends before the crash": func(d *disk) {
+			d.beginSave()
+			d.Save(nil, nil)
+		},
+	} {
+		reported := 0
+		s := storage{onSaved: func() { reported++ }}
+		d := s.open()
+		sync(d)
+		d.close()
+		d.reportInterruptedSaves()
+		require.Equal(t, 1, reported, name)
+	}
+}
