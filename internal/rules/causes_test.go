@@ -22,6 +22,7 @@ func (s *script) result(ignored ...Property) *Result {
 		now = e.At
 		for replica := range o.saves { // the script knows the saves
 			o.saves[replica] = e.Saves
+			o.savesBegun[replica] = e.Saves
 		}
 		o.Add(e)
 	}

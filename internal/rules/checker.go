@@ -18,6 +18,8 @@ type Config struct {
 	Heartbeat time.Duration
 	// Efficient turns on the performance warnings of efficiency.go.
 	Efficient bool
+	// UnlockedSaves means that a save can take time, so a request may arrive while one is in progress.
+	UnlockedSaves bool
 	// Ignored are the rules whose violation does not make a message invalid.
 	Ignored []Property
 	// Watch, if not nil, receives each event of the trace at once.
@@ -238,6 +240,10 @@ func (c *Checker) check(m *model, s sentMessage) *InvalidMessage {
 		c.addLeadership(invalid, s)
 		invalid.guess = c.readability.describeGuesses(r.reads)
 		invalid.addCause(invalid.guess)
+		if r.property == PersistBeforeReply && c.config.UnlockedSaves {
+			invalid.addCause("a save only counts if it begins after the request or the command has arrived, " +
+				"and returns before the message is sent")
+		}
 		if !slices.Contains(c.config.Ignored, r.property) {
 			return invalid
 		}

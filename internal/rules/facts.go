@@ -111,7 +111,7 @@ type exchange struct {
 	reply      *raftiface.Message // nil if there is none, or if it cannot be read
 	// ownTerm is the highest term that the replica on this side had shown or sent when the exchange began.
 	ownTerm int
-	// savesAtBegin and savesAtReply are the save counts of that replica. The second is 0 without a reply.
+	// savesAtBegin and savesAtReply are [trace.Event.Saves] of the two events. The second is 0 without a reply.
 	savesAtBegin, savesAtReply int
 }
 

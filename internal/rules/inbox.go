@@ -23,8 +23,8 @@ type inbox struct {
 	// receivedSnapshot is the index of the last snapshot that reached the current instance without a stale term.
 	receivedSnapshot int
 
-	// savesAtReceipt has the replica's save count when it first received each entry, from a leader or through Start.
-	// The value is createdLocally for other entries that it has sent, such as no-op entries.
+	// savesAtReceipt has the latest save that the replica had begun when it first received each entry, from a leader or
+	// through Start. The value is createdLocally for other entries that it has sent, such as no-op entries.
 	savesAtReceipt map[Entry]int
 
 	staleRequestAt time.Duration // when the last request from a leader with a stale term arrived
@@ -153,7 +153,7 @@ func (r *replica) countVote(voter, term int, granted bool) {
 	}
 }
 
-// receive records AppendEntries or InstallSnapshot. saves and term are the receiver's save count and current term.
+// receive records AppendEntries or InstallSnapshot. saves and term are the receiver's latest save and current term.
 func (r *replica) receive(raft *raftiface.Message, saves, term int) {
 	if raft.Term > r.leaderTerm {
 		r.leaderTerm = raft.Term

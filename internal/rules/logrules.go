@@ -127,8 +127,8 @@ func checkConsistency(m *model, s sentMessage) *InvalidMessage {
 // checkPersisted checks Persist Before Reply: votes and entries are on stable storage before other replicas rely on
 // them (Figure 2, State). Every Raft needs that, because a crash could otherwise revoke a part of a quorum.
 //
-// The saved bytes are opaque, so the checks only count saves. A replica that has not saved at all since it received an
-// entry or a vote request cannot have persisted the entry or the vote.
+// The saved bytes are opaque, so the checks only count saves. A replica cannot have persisted an entry or a vote unless
+// it has completed a save that began after the request arrived.
 func checkPersisted(m *model, s sentMessage) *InvalidMessage {
 	switch {
 	case s.grantsVote():

@@ -197,7 +197,8 @@ func TestBlameSurvivesRestarts(t *testing.T) {
 			now += time.Second
 		}
 		add(trace.Booted)
-		add(trace.Saved)
+		o.Add(trace.Event{At: now, Kind: trace.Saved, To: -1, Saves: 1})
+		now += time.Second
 		voted := now
 		o.Assign(0, bubble.Assignment{Statement: "votedFor = id", Field: "votedFor", Owner: o, Value: 1})
 		for range restarts {
@@ -222,7 +223,8 @@ func TestTermIsLoweredBetweenRestarts(t *testing.T) {
 			add(trace.Booted)
 			for _, term := range terms {
 				o.Assign(0, bubble.Assignment{Field: "currentTerm", Owner: instance, Value: term})
-				add(trace.Saved)
+				o.Add(trace.Event{At: now, Kind: trace.Saved, To: -1, Saves: o.saves[0] + 1})
+				now += time.Second
 			}
 			add(trace.Halted)
 		}

@@ -63,7 +63,7 @@ type model struct {
 	wellPlaced map[int]int
 }
 
-// An arrival is the time at which a request arrived, and how often its receiver had saved before.
+// An arrival is the time at which a request arrived, and the latest save that its receiver had begun.
 type arrival struct {
 	at          time.Duration
 	saves       int

@@ -28,8 +28,11 @@ type Observer struct {
 	checker   *Checker
 	failure   *Failure // the first failure, or nil
 	warnings  []*Failure
-	saves     []int // by replica, how many saves have returned, or may have survived a crash
 	causality causality
+
+	// The saves of a replica are numbered from 1, in the order in which they begin. Both slices are indexed by replica.
+	saves      []int // the highest number of a save that has returned, or may have survived a crash
+	savesBegun []int // the highest number of a save that has begun; never less than saves
 
 	subscribers []func(trace.Event)
 }
@@ -37,10 +40,11 @@ type Observer struct {
 // Observe returns the observer of a run.
 func Observe(config Config) *Observer {
 	return &Observer{
-		checker:   newChecker(config),
-		watch:     config.Watch,
-		saves:     make([]int, config.Replicas),
-		causality: newCausality(config.Replicas, config.Clients),
+		checker:    newChecker(config),
+		watch:      config.Watch,
+		saves:      make([]int, config.Replicas),
+		savesBegun: make([]int, config.Replicas),
+		causality:  newCausality(config.Replicas, config.Clients),
 	}
 }
 
@@ -68,12 +72,15 @@ func (o *Observer) Add(e trace.Event) {
 	o.checker.variables.recordEvent(e, o.saves)
 	switch e.Kind {
 	case trace.Saved:
-		o.saves[e.From]++
+		o.saves[e.From] = max(o.saves[e.From], e.Saves)
+		o.savesBegun[e.From] = max(o.savesBegun[e.From], e.Saves)
 		return
-	case trace.Sent, trace.Starting:
+	case trace.Sent:
 		e.Saves = o.saves[e.From]
+	case trace.Starting:
+		e.Saves = o.savesBegun[e.From]
 	case trace.Delivered:
-		e.Saves = o.saves[e.To]
+		e.Saves = o.savesBegun[e.To]
 	case trace.Accepted:
 		e.Saves = o.checker.safety.callOf(e).Saves
 	}
@@ -90,6 +97,14 @@ func (o *Observer) Add(e trace.Event) {
 	if fact := o.causality.explain(e); fact != "" {
 		o.fail(Failure{Property: SharedState, At: e.At, What: []string{fact}, Causes: []string{SharedMemory}})
 	}
+}
+
+// NoteSaveBegun records that a replica has begun the save with this number. That save cannot contain anything that the
+// replica receives later, even if it is still in progress then.
+func (o *Observer) NoteSaveBegun(replica, number int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.savesBegun[replica] = max(o.savesBegun[replica], number)
 }
 
 // NoteFailedSave records that a save of a replica has returned an error.

@@ -38,3 +38,48 @@ func TestCommandAfterAViolation(t *testing.T) {
 	o.Add(trace.Event{At: 1, Kind: trace.Accepted, From: 0, To: -1, Text: "a", Index: 1, Term: 1})
 	require.Equal(t, ElectionSafety, o.End(nil).Failure.Property)
 }
+
+// A save that is already in progress when a vote request arrives cannot contain the vote.
+func TestOnlyALaterSavePersistsAVote(t *testing.T) {
+	for name, c := range map[string]struct {
+		returned []int // the saves that return before the reply; only save 1 begins before the request arrives
+		want     Property
+	}{
+		"the earlier save returns":     {[]int{1}, PersistBeforeReply},
+		"both saves return":            {[]int{1, 2}, ""},
+		"the later save overtakes it":  {[]int{2}, ""},
+		"the earlier one returns last": {[]int{2, 1}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now := time.Duration(0)
+			o := Observe(Config{Replicas: 3, Members: raftiface.AllVoters(3), UnlockedSaves: true})
+			o.Begin(func() time.Duration { return now })
+			add := func(e trace.Event) {
+				now += time.Millisecond
+				e.At = now
+				o.Add(e)
+			}
+			request := &trace.Message{Raft: &raftiface.Message{Kind: raftiface.MessageRequestVote, Term: 1}}
+			vote := &raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 1, Yes: true}
+
+			o.NoteSaveBegun(1, 1)
+			add(trace.Event{Kind: trace.Sent, From: 0, To: 1, Message: request})
+			add(trace.Event{Kind: trace.Delivered, From: 0, To: 1, Message: request})
+			o.NoteSaveBegun(1, 2)
+			for _, number := range c.returned {
+				add(trace.Event{Kind: trace.Saved, From: 1, To: -1, Saves: number})
+			}
+			add(trace.Event{Kind: trace.Sent, From: 1, To: 0, Message: &trace.Message{Raft: vote, Request: request}})
+
+			now += time.Millisecond
+			Ask(o, (*Checker).Heartbeat) // ends the last instant
+			failure := o.End(nil).Failure
+			if c.want == "" {
+				require.Nil(t, failure)
+				return
+			}
+			require.NotNil(t, failure)
+			require.Equal(t, c.want, failure.Property)
+		})
+	}
+}

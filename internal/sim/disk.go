@@ -14,13 +14,17 @@ import (
 // own. A crash closes that disk, so the goroutines of a crashed instance, which keep running until they notice Kill,
 // cannot overwrite the state of the next instance.
 type storage struct {
-	onSaved func()                    // see [disk.reportSave]; may be nil, and never changes during a run
+	// These two report a stored save to the checks by its number, when Save is called and when it returns. They may be
+	// nil, and never change during a run.
+	onSaving, onSaved func(number int)
+
 	indexOf func(snapshot []byte) int // see [Hooks.SnapshotIndex]; may be nil
 
 	mu        sync.Mutex  // guards the fields below
 	raftState []byte      // overwritten in place by the next save
 	snapshot  []byte      // likewise
 	saves     int         // the number of saves by all instances
+	numbered  int         // the number of the latest save that the checks count, which leaves out lost saves
 	point     *crashPoint // the pending crash point, or nil
 	saveError *saveError  // the pending failure of a save, or nil
 
@@ -64,8 +68,8 @@ type disk struct {
 	closed  bool        // the instance has crashed, so its saves are discarded
 	atCrash *savedState // the content at the crash; nil before the crash and after the first discarded save
 
-	unreported int  // the number of saves that are stored, but for which onSaved has not been called
-	isSyncing  bool // beginSave was called after the last stored save
+	unreported []int // the numbers of the saves that are stored, but for which onSaved has not been called
+	isSyncing  bool  // beginSave was called after the last stored save
 }
 
 // A savedState is a copy of the content of a storage.
@@ -205,40 +209,45 @@ func (s *storage) lostSnapshot() string {
 
 // Save implements [raftiface.Persister].
 func (d *disk) Save(raftState, snapshot []byte) {
-	after, saves := d.save(raftState, snapshot)
+	after, saves, number := d.save(raftState, snapshot)
+	if number > 0 && d.storage.onSaving != nil {
+		d.storage.onSaving(number)
+	}
 	if after != nil {
 		after(saves)
 	}
-	d.reportSave() // After a crash, nothing is left to report.
+	d.reportSave(number)
 }
 
-// reportSave reports one stored save to the checks, and returns false if none is left. A replica must not rely on a
-// save before Save returns, so that is normally the time to report it.
-func (d *disk) reportSave() bool {
+// reportSave reports a stored save to the checks, unless a crash has done so. A replica must not rely on a save before
+// Save returns, so that is normally the time to report it.
+func (d *disk) reportSave(number int) {
 	d.storage.mu.Lock()
-	found := d.unreported > 0
-	if found {
-		d.unreported--
+	i := slices.Index(d.unreported, number)
+	if i >= 0 {
+		d.unreported = slices.Delete(d.unreported, i, i+1)
 	}
 	d.storage.mu.Unlock()
 
-	if found && d.storage.onSaved != nil {
-		d.storage.onSaved()
+	if i >= 0 && d.storage.onSaved != nil {
+		d.storage.onSaved(number)
 	}
-	return found
 }
 
 // reportInterruptedSaves reports the saves that have not returned when their instance crashes. Their content is
 // stored, so the next instance may rely on it. The same can be true of a program's unfinished sync: for example, a
-// write with O_DSYNC completes even if the process is killed.
+// write with O_DSYNC completes even if the process is killed. The disk cannot tell that from a kill before a separate
+// fsync, so it counts both. The check unsynced-record of whole programs finds a server that relies on such data.
 func (d *disk) reportInterruptedSaves() {
 	d.storage.mu.Lock()
 	if d.isSyncing {
-		d.unreported++
+		d.numberSaveLocked()
 	}
+	interrupted := slices.Clone(d.unreported)
 	d.storage.mu.Unlock()
 
-	for d.reportSave() {
+	for _, number := range interrupted {
+		d.reportSave(number)
 	}
 }
 
@@ -256,22 +265,22 @@ func (d *disk) beginSave() {
 }
 
 // save is the part of Save that holds the lock. It returns a function to call after unlocking, which may be nil, and
-// the number of this save, which is 0 if the instance had already crashed.
-func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves int) {
+// that function's argument. number identifies the save to the checks, and is 0 if it is lost.
+func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves, number int) {
 	s := d.storage
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if d.closed {
 		d.discardLocked(raftState, snapshot)
-		return nil, 0
+		return nil, 0, 0
 	}
 
 	s.saves++
 	point := s.point
 	if point == nil || point.atSave != s.saves {
 		after = s.prepareHooksLocked(raftState, snapshot)
-		d.storeLocked(raftState, snapshot)
-		return after, s.saves
+		s.storeLocked(raftState, snapshot)
+		return after, s.saves, d.numberSaveLocked()
 	}
 
 	// Close the disk before unlocking, so that no other goroutine can save between the crash point and the crash.
@@ -280,17 +289,19 @@ func (d *disk) save(raftState, snapshot []byte) (after func(saves int), saves in
 		d.closeLocked()
 		d.discardLocked(raftState, snapshot)
 	} else {
-		d.storeLocked(raftState, snapshot)
+		s.storeLocked(raftState, snapshot)
+		number = d.numberSaveLocked()
 		d.closeLocked()
 	}
-	return func(int) { point.crash() }, s.saves
+	return func(int) { point.crash() }, s.saves, number
 }
 
-// storeLocked completes a save, which remains to be reported.
-func (d *disk) storeLocked(raftState, snapshot []byte) {
-	d.storage.storeLocked(raftState, snapshot)
-	d.unreported++
+// numberSaveLocked returns the number of a new save, which remains to be reported.
+func (d *disk) numberSaveLocked() (number int) {
+	d.storage.numbered++
+	d.unreported = append(d.unreported, d.storage.numbered)
 	d.isSyncing = false
+	return d.storage.numbered
 }
 
 // storeLocked replaces the content, and remembers the caller if it erases the snapshot or rolls it back.

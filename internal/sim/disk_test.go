@@ -114,7 +114,7 @@ func TestSlowStorage(t *testing.T) {
 func TestInterruptedSaveCountsAtTheCrash(t *testing.T) {
 	s := newIdle(func(config *Config, _ *Hooks) { config.Implementation.UnlockedSaves = true })
 	var reported atomic.Int32
-	s.nodes[0].storage.onSaved = func() { reported.Add(1) }
+	s.nodes[0].storage.onSaved = func(int) { reported.Add(1) }
 
 	var whileSaving, afterCrash, afterReturn int32
 	s.Run(t, func() {
@@ -136,7 +136,7 @@ func TestInterruptedSaveCountsAtTheCrash(t *testing.T) {
 func TestSaveAtCrashPointCountsOnlyIfStored(t *testing.T) {
 	for before, want := range map[bool]int{beforeSave: 0, afterSave: 1} {
 		reported := 0
-		s := storage{onSaved: func() { reported++ }}
+		s := storage{onSaved: func(int) { reported++ }}
 		d := s.open()
 		s.setCrashPoint(1, before, d.reportInterruptedSaves)
 		d.Save([]byte("at the crash point"), nil)
@@ -158,7 +158,7 @@ func TestInterruptedSyncCountsOnce(t *testing.T) {
 		},
 	} {
 		reported := 0
-		s := storage{onSaved: func() { reported++ }}
+		s := storage{onSaved: func(int) { reported++ }}
 		d := s.open()
 		sync(d)
 		d.close()

@@ -86,7 +86,8 @@ func (in *Instance) Rand() *rand.Rand {
 // Logf records a line that the instance prints.
 func (in *Instance) Logf(format string, args ...any) { in.sim.logf(in.Node, format, args...) }
 
-// BeginSave crashes the instance if its next save has a crash point before it. It is for saves that take time.
+// BeginSave announces the save for a program's sync, and crashes the instance if that save has a crash point before it.
+// The checks count the save even then, because its data may be durable.
 func (in *Instance) BeginSave() { in.disk.beginSave() }
 
 // Boot starts an instance of a node with what its disk contains. Unlike [Sim.Restart], it records no action.

@@ -174,6 +174,7 @@ func New(config Config, system Hooks) *Sim {
 	checks.Replicas = config.Replicas
 	checks.Members = raftiface.AllVoters(cmp.Or(config.Members, config.Replicas))
 	checks.Efficient = config.Implementation.Efficient
+	checks.UnlockedSaves = config.Implementation.UnlockedSaves
 	checks.Features = config.Implementation.Features
 	checks.Heartbeat = config.Implementation.Timing.Heartbeat
 	checks.Ignored = config.Ignored
@@ -193,7 +194,8 @@ func New(config Config, system Hooks) *Sim {
 
 	for i := range config.Replicas {
 		n := &node{number: i}
-		n.storage.onSaved = func() { s.Record(trace.Saved, i, trace.Event{}) }
+		n.storage.onSaving = func(number int) { s.observer.NoteSaveBegun(i, number) }
+		n.storage.onSaved = func(number int) { s.Record(trace.Saved, i, trace.Event{Saves: number}) }
 		n.storage.indexOf = system.SnapshotIndex
 		s.nodes = append(s.nodes, n)
 	}

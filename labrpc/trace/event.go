@@ -41,7 +41,7 @@ const (
 	Asked       // replica From was asked to change the configuration to Members
 	Refused     // replica From refused the last request to change the configuration
 	Wiped       // replica From, which is down, lost its disk
-	Saved       // replica From has persisted its state
+	Saved       // the save Saves of replica From has returned, or may have survived a crash
 	Printed     // replica From printed the line Text; From is -1 if the replica is not known
 
 	Sent // the message entered its link
@@ -109,9 +109,10 @@ type Event struct {
 	Skip        string // the name by which a change skips the Fault, such as "crash [1]"; "" if no change can
 	Changed     bool   // the Fault is a change of the user, and not a part of the scenario
 
-	// Saves is how often the sender of a Sent message or the receiver of a Delivered
-	// message had persisted its state before, or a leader before it Accepted a command. It
-	// depends on the order of goroutines, so the hash of a trace does not cover it.
+	// Saves identifies one of a replica's saves, which are numbered from 1 in the order in which they begin. For Sent,
+	// it is the sender's latest completed save. For Delivered and Accepted, it is the latest save that had begun when
+	// the message or the command arrived. It depends on the order of goroutines, so the hash of a trace does not
+	// cover it.
 	Saves int
 }
 
