@@ -106,6 +106,9 @@ func (c *Cluster) TrailingEntries() int { return c.config.Implementation.Trailin
 // HasFollowerReads reports whether the Raft declares that its followers answer reads.
 func (c *Cluster) HasFollowerReads() bool { return c.config.Implementation.Features.FollowerReads }
 
+// HasUnlockedSaves reports whether the Raft declares that it saves without holding a lock, so that a save can wait.
+func (c *Cluster) HasUnlockedSaves() bool { return c.config.Implementation.UnlockedSaves }
+
 // IsElectionsOnly reports whether the Raft has no log yet, and cannot restart.
 func (c *Cluster) IsElectionsOnly() bool { return c.config.Implementation.ElectionsOnly }
 

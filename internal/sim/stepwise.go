@@ -30,7 +30,7 @@ func (s *Sim) HoldOnly(node int) {
 	}, Keep)
 }
 
-// DeliverHeld delivers the messages of a class from one node to some others that [Sim.HoldAll] has held so far.
+// DeliverHeld delivers the messages of a class from one node to some others that the network has held so far.
 func (s *Sim) DeliverHeld(class MessageClass, sender int, receivers ...int) {
 	s.Step()
 	s.Note("the held %s from %d to %v arrive", class.Name, sender, receivers)
@@ -40,7 +40,7 @@ func (s *Sim) DeliverHeld(class MessageClass, sender int, receivers ...int) {
 	}, atOnce)
 }
 
-// DropHeld loses the messages of a class that [Sim.HoldAll] has held so far.
+// DropHeld loses the messages of a class that the network has held so far.
 func (s *Sim) DropHeld(class MessageClass) {
 	s.Step()
 	s.Note("the held %s are lost", class.Name)
