@@ -68,7 +68,7 @@ type disk struct {
 	closed  bool        // the instance has crashed, so its saves are discarded
 	atCrash *savedState // the content at the crash; nil before the crash and after the first discarded save
 
-	unreported []int // the numbers of the saves that are stored, but for which onSaved has not been called
+	unreported []int // identifies each stored save that has not been passed to onSaved yet
 	isSyncing  bool  // beginSave was called after the last stored save
 }
 

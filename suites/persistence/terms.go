@@ -210,8 +210,8 @@ func (w *termWatcher) recordArrival(m *raftiface.Message) {
 	}
 }
 
-// reelect restarts the voters, and returns the term of their next leader, or 0 if they elect none. That is no failure
-// while messages are held, because a candidate may wait for each reply before it asks the next voter.
+// reelect restarts the voters, and returns the term of their next leader, or 0 if they elect none. A correct Raft may
+// elect none while messages are held, because a candidate may wait for each reply before it asks the next voter.
 func reelect(c *cluster.Cluster, voters []int) (term int) {
 	c.Reboot(voters...)
 	c.Until(c.ElectionTimeout(), func() bool {
