@@ -114,6 +114,9 @@ func (c *Checker) checkNow(e trace.Event) *Violation {
 		return nil
 	}
 	c.safety.add(e)
+	if e.Kind == trace.Shown && !slices.Contains(c.config.Ignored, TermMonotonicity) {
+		c.safety.checkRestoredTerm(c.models[e.From].replicas[e.From].repliedBeforeCrash, e)
+	}
 	c.Violation = c.safety.first
 	return c.Violation
 }
@@ -145,6 +148,9 @@ func (c *Checker) MayHaveAcknowledged(follower, leader, index int) bool {
 	acked := m.replicas[follower].peers[leader].acked
 	return acked.Term == c.LastLedTerm(leader) && acked.Index >= index
 }
+
+// HaveRepliesTerms reports whether a reply to AppendEntries in a replica's cluster has had a readable term.
+func (c *Checker) HaveRepliesTerms(replica int) bool { return c.models[replica].termsReplied }
 
 // HasCommittedAll reports whether the commit index of a leader has reached the last entry that it sent.
 func (c *Checker) HasCommittedAll(leader int) bool {

@@ -11,13 +11,15 @@ import (
 // claims records what the messages of a replica have asserted about its state. Claims are lower bounds on
 // its term and its log, which its later messages must not contradict.
 type claims struct {
-	firstTerm    int          // the term of the current instance's first message, or 0
-	highest      claim        // the highest term in any message; a crash resets it to the durable term
-	durable      claim        // the highest term except in vote requests, which a candidate may send before it saves
-	beforeCrash  claim        // the durable term at the last crash
-	votes        map[int]vote // by term
-	lastEntry    claim        // the last entry known to be in the log; a crash resets it to acknowledged
-	acknowledged claim        // the last entry that the replica has acknowledged, which must survive a crash
+	firstTerm          int          // the term of the current instance's first message, or 0
+	highest            claim        // the highest term in any message; a crash resets it to the durable term
+	durable            claim        // the highest term except in vote requests, which may be sent before a save
+	beforeCrash        claim        // the durable term at the last crash
+	replied            claim        // the highest term in a reply, except in refusals after a failed save
+	repliedBeforeCrash claim        // the value of replied at the last crash
+	votes              map[int]vote // by term
+	lastEntry          claim        // the last entry known to be in the log; a crash resets it to acknowledged
+	acknowledged       claim        // the last entry that the replica has acknowledged, which must survive a crash
 
 	// The remaining fields only help to explain a lost entry.
 
@@ -85,6 +87,7 @@ func (m *model) recordSent(s sentMessage) {
 	}
 
 	r.recordTerm(s)
+	r.recordReplyTerm(s)
 }
 
 // recordVote records the ballot in a message.
@@ -112,6 +115,19 @@ func (r *replica) recordTerm(s sentMessage) {
 	if s.Term > r.durable.term && s.Kind != raftiface.MessageRequestVote {
 		r.durable = claim{term: s.Term, event: s.event}
 	}
+}
+
+// recordReplyTerm records the term of a reply, which the sender must have saved. A replica that has failed to save may
+// refuse requests, and the term in such a refusal may be the one that it could not save.
+func (r *replica) recordReplyTerm(s sentMessage) {
+	isRequest := s.Kind == raftiface.MessageRequestVote || isReplication(s.Message)
+	if isRequest || s.Term <= r.replied.term {
+		return
+	}
+	if !s.Yes && r.hasFailedSave(r.haltedAt, s.event.At) {
+		return
+	}
+	r.replied = claim{term: s.Term, event: s.event}
 }
 
 // recordVoteRequest records a candidate's election and the end of its log.

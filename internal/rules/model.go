@@ -226,6 +226,7 @@ func (m *model) recordCrash(number int, at time.Duration) {
 	r.haltedAt = at
 	r.highest = r.durable
 	r.beforeCrash = r.durable
+	r.repliedBeforeCrash = r.replied
 	r.lastEntry = r.acknowledged
 
 	r.firstTerm = 0

@@ -176,6 +176,11 @@ func (o *Observer) explain(v *Violation) Failure {
 		}
 	}
 	o.checker.blameViolation(v).addTo(&f)
+	if v.quotesMessage {
+		if guess := o.checker.readability.describeGuesses(allMessages); guess != "" {
+			f.Causes = append(f.Causes, guess)
+		}
+	}
 	return f
 }
 

@@ -83,3 +83,62 @@ func TestOnlyALaterSavePersistsAVote(t *testing.T) {
 		})
 	}
 }
+
+// A replica that reports only its saved term shows the loss of a later one in no result of GetState.
+func TestRestartKeepsTheTermOfAReply(t *testing.T) {
+	const lastTerm = 3
+	for name, c := range map[string]struct {
+		sent      raftiface.MessageKind // what the replica sends in lastTerm, before its crash
+		failsSave bool                  // a save has failed before the message
+		wipes     bool
+		restored  int
+		ignored   []Property
+		want      Property
+	}{
+		"the term is kept":           {sent: raftiface.MessageAppendEntriesReply, restored: lastTerm},
+		"the term is lost":           {sent: raftiface.MessageAppendEntriesReply, restored: 2, want: TermMonotonicity},
+		"it had refused a vote":      {sent: raftiface.MessageRequestVoteReply, restored: 2, want: TermMonotonicity},
+		"it had only campaigned":     {sent: raftiface.MessageRequestVote, restored: 2},
+		"it had led without a reply": {sent: raftiface.MessageAppendEntries, restored: 2},
+		"it had failed to save":      {sent: raftiface.MessageAppendEntriesReply, failsSave: true, restored: 2},
+		"its disk is wiped":          {sent: raftiface.MessageAppendEntriesReply, wipes: true},
+		"the invariant is ignored": {
+			sent: raftiface.MessageAppendEntriesReply, ignored: []Property{TermMonotonicity},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now := time.Duration(0)
+			o := Observe(Config{Replicas: 3, Members: raftiface.AllVoters(3), Ignored: c.ignored})
+			o.Begin(func() time.Duration { return now })
+			add := func(e trace.Event) {
+				e.At = now
+				e.Since = now
+				o.Add(e)
+			}
+
+			now += time.Millisecond
+			if c.failsSave {
+				o.NoteFailedSave(1)
+			}
+			message := &trace.Message{Raft: &raftiface.Message{Kind: c.sent, Term: lastTerm}}
+			add(trace.Event{Kind: trace.Sent, From: 1, To: 0, Message: message})
+			now += time.Millisecond
+			add(trace.Event{Kind: trace.Halted, From: 1, To: -1})
+			now += time.Millisecond
+			if c.wipes {
+				add(trace.Event{Kind: trace.Wiped, From: 1, To: -1})
+			}
+			add(trace.Event{Kind: trace.Booted, From: 1, To: -1})
+			add(trace.Event{Kind: trace.Shown, From: 1, To: -1, Term: c.restored})
+
+			failure := o.End(nil).Failure
+			if c.want == "" {
+				require.Nil(t, failure)
+				return
+			}
+			require.NotNil(t, failure)
+			require.Equal(t, c.want, failure.Property)
+			require.Contains(t, failure.What[0], "replica 1 replied to replica 0 in term 3")
+		})
+	}
+}

@@ -18,6 +18,8 @@ type Violation struct {
 	Property Property
 	At       time.Duration // when it was detected
 	Facts    []Fact        // in order of time; usually two
+
+	quotesMessage bool // a fact comes from a decoded message
 }
 
 // Fact is an observation about a replica.
@@ -71,8 +73,8 @@ func contentOf(e trace.Event) string {
 	return e.Text
 }
 
-// A safetyChecker checks the safety properties of Figure 3 against what replicas return and apply. It does not read
-// messages.
+// A safetyChecker checks the safety properties of Figure 3 against what replicas return and apply. Only
+// checkRestoredTerm also uses what their messages say.
 //
 // Two events of the same instant have no known order, so they are compared only if a call of Start orders them. A
 // command is identified by its text, which is unique in a run. An event whose Kind is 0 stands for "none yet".
@@ -102,6 +104,7 @@ type instance struct {
 	down      bool          // the instance has crashed
 	restarted bool          // an earlier instance of the replica has crashed
 	start     time.Duration // when the instance started
+	wipedAt   time.Duration // when the replica's disk was last wiped, or 0
 	restored  int           // the index of the snapshot with which it started, or 0
 
 	// term is the event that showed the replica's latest term. It carries over to the next instance.
@@ -150,11 +153,13 @@ func (s *safetyChecker) add(e trace.Event) {
 	case trace.Booted:
 		before := s.replicas[e.From]
 		s.replicas[e.From] = instance{
-			restarted: before.down, start: e.At, term: before.term, earlierTerm: before.earlierTerm, position: e,
+			restarted: before.down, start: e.At, wipedAt: before.wipedAt, position: e,
+			term: before.term, earlierTerm: before.earlierTerm,
 		}
 	case trace.Wiped: // it starts again in the first term
 		s.replicas[e.From].term = noTerm
 		s.replicas[e.From].earlierTerm = noTerm
+		s.replicas[e.From].wipedAt = e.At
 	case trace.Compacted:
 		s.snapshots[e.Index] = append(s.snapshots[e.Index], e)
 	case trace.Asked:
@@ -266,6 +271,29 @@ func (s *safetyChecker) checkTerm(r *instance, before, now trace.Event) {
 		suffix = ", after a restart"
 	}
 	s.report(TermMonotonicity, now.At, factOf(before), factOf(now, suffix))
+}
+
+// checkRestoredTerm checks that GetState returns at least the term in which the replica had replied before a crash,
+// because a term is saved before any reply (Figure 2). The results of GetState alone do not show the loss of that term
+// if the replica reports only what it has saved.
+//
+// Requests do not count, because a sole voter may lead a term that it is still saving.
+func (s *safetyChecker) checkRestoredTerm(beforeCrash claim, shown trace.Event) {
+	r := &s.replicas[shown.From]
+	reply := beforeCrash.event
+	if s.first != nil || r.down || reply == nil || beforeCrash.term <= shown.Term {
+		return
+	}
+	// Messages are checked later than other events, so the claim may predate a wipe.
+	if reply.At <= r.wipedAt {
+		return
+	}
+
+	text := fmt.Sprintf("replied to replica %d in term %d, so it should have saved that term",
+		reply.To, beforeCrash.term)
+	replied := Fact{At: reply.At, Replica: reply.From, Text: text, Term: beforeCrash.term}
+	s.report(TermMonotonicity, shown.At, replied, factOf(shown, ", after a restart"))
+	s.first.quotesMessage = true
 }
 
 // checkRead checks what ReadIndex returned. Commands that were applied before the call may be known to clients.
