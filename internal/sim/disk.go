@@ -14,7 +14,7 @@ import (
 // own. A crash closes that disk, so the goroutines of a crashed instance, which keep running until they notice Kill,
 // cannot overwrite the state of the next instance.
 type storage struct {
-	// These two report a stored save to the checks by its number, when Save is called and when it returns. They may be
+	// These two report a stored save to the checks by its number, when it is stored and when Save returns. They may be
 	// nil, and never change during a run.
 	onSaving, onSaved func(number int)
 
@@ -39,6 +39,10 @@ type storage struct {
 	// These hooks make saves take time, and may be nil. They run in this order on the saving goroutine, without mu.
 	onWrite func(write)     // simulates limited disk bandwidth
 	onSave  func(saves int) // simulates [Sim.SlowStorage]
+
+	// beforeSave simulates [Sim.StallStorage]. It runs before the content is stored and the save is
+	// numbered. At most one of beforeSave and onSave is set.
+	beforeSave func(saves int)
 }
 
 // A rollback is a save that has replaced a snapshot with an older one. That alone violates nothing, because a Raft may
@@ -113,11 +117,20 @@ func (s *storage) wipe() {
 	s.snapshotIndex = 0
 }
 
-// setOnSave sets the function that is called after each save.
+// setOnSave sets the function that is called after each save, and removes that of setBeforeSave.
 func (s *storage) setOnSave(f func(saves int)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.onSave = f
+	s.beforeSave = nil
+}
+
+// setBeforeSave sets the function that is called before each save, and removes that of setOnSave.
+func (s *storage) setBeforeSave(f func(saves int)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.beforeSave = f
+	s.onSave = nil
 }
 
 // setOnWrite sets the function that gets the size of each save.
@@ -153,7 +166,7 @@ func (s *storage) prepareHooksLocked(raftState, snapshot []byte) func(saves int)
 func (s *storage) isSlow() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.onSave != nil
+	return s.onSave != nil || s.beforeSave != nil
 }
 
 // close makes all later saves fail silently.
@@ -209,6 +222,13 @@ func (s *storage) lostSnapshot() string {
 
 // Save implements [raftiface.Persister].
 func (d *disk) Save(raftState, snapshot []byte) {
+	if before, saves := d.hookBeforeSave(); before != nil {
+		// The content is that of the call, as with a save that is stored at once.
+		raftState = bytes.Clone(raftState)
+		snapshot = bytes.Clone(snapshot)
+		before(saves)
+	}
+
 	after, saves, number := d.save(raftState, snapshot)
 	if number > 0 && d.storage.onSaving != nil {
 		d.storage.onSaving(number)
@@ -217,6 +237,16 @@ func (d *disk) Save(raftState, snapshot []byte) {
 		after(saves)
 	}
 	d.reportSave(number)
+}
+
+// hookBeforeSave returns a function to call before the next save, which may be nil, and that function's argument.
+func (d *disk) hookBeforeSave() (before func(saves int), saves int) {
+	d.storage.mu.Lock()
+	defer d.storage.mu.Unlock()
+	if d.closed {
+		return nil, 0
+	}
+	return d.storage.beforeSave, d.storage.saves + 1
 }
 
 // reportSave reports a stored save to the checks, unless a crash has done so. A replica must not rely on a save before

@@ -109,6 +109,26 @@ func TestSlowStorage(t *testing.T) {
 	}
 }
 
+func TestCrashLosesAStalledSave(t *testing.T) {
+	s := newIdle(func(config *Config, _ *Hooks) { config.Implementation.UnlockedSaves = true })
+	var returned, afterCrash int
+	s.Run(t, func() {
+		s.StallStorage(0, time.Second)
+		disk := s.nodes[0].latest.Load().Disk
+		disk.Save([]byte("old"), nil)
+		returned = s.RaftStateSize(0)
+
+		go disk.Save([]byte("newer"), nil)
+		s.Sleep(time.Microsecond)
+		s.CrashNow(0)
+		s.Sleep(2 * time.Second)
+		afterCrash = s.RaftStateSize(0)
+	})
+
+	require.Equal(t, len("old"), returned)
+	require.Equal(t, len("old"), afterCrash)
+}
+
 // The next instance may acknowledge what an interrupted save has stored. But when that save returns, it must not count
 // as a save of the next instance.
 func TestInterruptedSaveCountsAtTheCrash(t *testing.T) {

@@ -290,6 +290,23 @@ func (s *Sim) SlowStorage(node int, d time.Duration) {
 	s.InjectOrHeal(d == 0, "slow-storage", []int{node}, text, func() { s.delaySaves(node, d) })
 }
 
+// StallStorage is like [Sim.SlowStorage], but a Save that waits stores its content only at the end, so a crash can lose
+// it, and concurrent saves can overtake each other. d must be positive; SlowStorage heals this fault too.
+//
+// For the checks, such a save begins when it is stored. So Persist Before Reply is stricter under SlowStorage.
+func (s *Sim) StallStorage(node int, d time.Duration) {
+	if !s.config.Implementation.UnlockedSaves {
+		s.SlowStorage(node, d)
+		return
+	}
+
+	text := fmt.Sprintf("saves of replica %d take up to %v, and a crash loses those in progress", node, d)
+	s.InjectOrHeal(false, "slow-storage", []int{node}, text, func() {
+		s.net.DeferSends(node)
+		s.nodes[node].storage.setBeforeSave(s.newSaveDelay(node, d))
+	})
+}
+
 // delaySaves makes each later save of a node take a random time below d, or no time if d is 0.
 func (s *Sim) delaySaves(node int, d time.Duration) {
 	s.net.DeferSends(node) // the node may send in the instant in which it saves
@@ -297,12 +314,17 @@ func (s *Sim) delaySaves(node int, d time.Duration) {
 		s.nodes[node].storage.setOnSave(nil)
 		return
 	}
+	s.nodes[node].storage.setOnSave(s.newSaveDelay(node, d))
+}
+
+// newSaveDelay returns a hook that makes a save of a node take a random time below d.
+func (s *Sim) newSaveDelay(node int, d time.Duration) func(saves int) {
 	count := s.countFaultOnce()
-	s.nodes[node].storage.setOnSave(func(saves int) {
+	return func(saves int) {
 		count()
 		s.NoteSlowdown(node)
 		s.delaySave(node, s.HashedDuration(d, node, saves))
-	})
+	}
 }
 
 // delaySave makes the save in progress take the given time. Most implementations save while holding a mutex, and
