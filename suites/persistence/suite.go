@@ -56,7 +56,8 @@ var Suite = scenario.Suite{
 		{
 			Name: "SlowElections",
 			Claim: "Terms and votes stay correct while leaders change often and every save takes as long as " +
-				"an election, and when a restarted follower learns of two terms at once.",
+				"an election, when a replica crashes right after a reply, and when a restarted follower learns " +
+				"of two terms at once.",
 			Paper:    "§5.1, §5.2",
 			Replicas: 3,
 			Run:      slowElections,

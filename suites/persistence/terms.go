@@ -1,7 +1,6 @@
 package persistence
 
 import (
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -12,8 +11,9 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// slowElections changes leaders often while every save takes about as long as an election. Random partitions
-// rarely make a replica save two terms at the same time, so a second phase aims at that overlap.
+// slowElections changes leaders often while every save takes about as long as an election. It then adds crashes
+// right after replies. Random partitions rarely make a replica save two terms at the same time, or learn a term from
+// AppendEntries, so the last two phases aim at those states.
 func slowElections(c *cluster.Cluster) {
 	c.Commit(c.Size())
 	slowSave := c.Scaled(5 * c.Heartbeat())
@@ -22,40 +22,66 @@ func slowElections(c *cluster.Cluster) {
 	}
 	c.StartClients(3, 4)
 	for range 40 {
-		order := c.Rand.Perm(c.Size())
-		n := 1 + c.Rand.IntN(c.Size()-1)
-		c.Partition(order[:n], order[n:])
-		c.Sleep(c.Scaled(upTo(c, 1500*time.Millisecond)))
-		c.Heal()
-		c.Sleep(c.Scaled(upTo(c, time.Second)))
+		partitionAndHeal(c, c.Sleep)
 	}
-	c.StopClients()
 
 	for i := range c.Size() {
-		c.SlowStorage(i, 0) // The next phase needs quick elections.
+		c.StallStorage(i, slowSave)
 	}
-	c.Sleep(slowSave) // A slow save may still be in progress.
+	crasher := newReplyCrasher(c, slowSave)
+	for range 10 {
+		partitionAndHeal(c, crasher.run)
+	}
+	c.StopClients()
+	healDisks(c, slowSave) // The next phases need quick elections.
 
-	reached := false
+	receivedTwoTerms := false
 	for range twoTermRepeats {
 		for _, round := range twoTermRounds {
 			c.CommitWithin(sim.SettleTimeout+c.Timeout(), c.Size())
 			if deliverTwoTerms(c, round) {
-				reached = true
+				receivedTwoTerms = true
 			}
 		}
 	}
-	c.Require(reached, "no restarted follower received the requests of two newer terms at once")
+
+	crashedAfterMissing := false
+	for range missedElectionRepeats {
+		for _, round := range missedElectionRounds {
+			c.CommitWithin(sim.SettleTimeout+c.Timeout(), c.Size())
+			if missElection(c, round, slowSave) {
+				crashedAfterMissing = true
+			}
+		}
+	}
+
+	c.Require(receivedTwoTerms, "no restarted follower received the requests of two newer terms at once")
+	c.Require(crasher.hasReached(), "no replica replied in a new term while all disks were slow")
+	c.Require(crashedAfterMissing, "no replica replied in the term of an election that it had missed")
 }
 
-// A twoTermRound says how a follower learns of two terms, and when it crashes afterwards.
+// healDisks makes all saves quick again, and waits for those in progress, which take at most slowSave.
+func healDisks(c *cluster.Cluster, slowSave time.Duration) {
+	for i := range c.Size() {
+		c.SlowStorage(i, 0)
+	}
+	c.Sleep(slowSave)
+}
+
+// partitionAndHeal splits the replicas at random and reconnects them. It calls wait with a random time after each step.
+func partitionAndHeal(c *cluster.Cluster, wait func(time.Duration)) {
+	order := c.Rand.Perm(c.Size())
+	n := 1 + c.Rand.IntN(c.Size()-1)
+	c.Partition(order[:n], order[n:])
+	wait(c.Scaled(upTo(c, 1500*time.Millisecond)))
+	c.Heal()
+	wait(c.Scaled(upTo(c, time.Second)))
+}
+
+// A twoTermRound says how a follower learns of two terms. It gets AppendEntries of both, and the fields let it get a
+// term's RequestVote first.
 type twoTermRound struct {
-	// The follower gets AppendEntries of both terms. These two fields let it get a term's RequestVote first.
 	votesInFirst, votesInSecond bool
-	// crashesAtReply crashes it shortly after it replies in the second term, instead of after all of its saves. The
-	// vote requests only arrive after its restart. It must refuse them, because Figure 2 requires the term to be saved
-	// before any reply.
-	crashesAtReply bool
 }
 
 // twoTermRounds has few rounds with a vote in the second term, because saving that vote also saves the right term.
@@ -63,7 +89,6 @@ var twoTermRounds = []twoTermRound{
 	{},
 	{votesInFirst: true},
 	{votesInSecond: true},
-	{votesInFirst: true, crashesAtReply: true},
 }
 
 // twoTermRepeats is how often each round is played. Chance decides which of the follower's saves finishes last.
@@ -95,30 +120,17 @@ func deliverTwoTerms(c *cluster.Cluster, round twoTermRound) bool {
 	known := c.Term(follower)
 	w := &termWatcher{replica: follower, receivedTerm: known}
 	c.Observer().Subscribe(w.record)
-	watched := func() termWatcher {
-		return rules.Ask(c.Observer(), func(*rules.Checker) termWatcher { return *w })
-	}
+	c.Unblock(sim.Trickle)
+	c.Sleep(2 * c.Heartbeat())
 
-	if round.crashesAtReply {
-		deliverAppends(c, follower, first)
-		deliverAppends(c, follower, second)
-		c.Until(2*c.Heartbeat(), func() bool { return watched().sentTerm >= second })
-	} else {
-		c.Unblock(sim.Trickle)
-		c.Sleep(2 * c.Heartbeat())
-	}
-	seen := watched()
+	seen := rules.Ask(c.Observer(), func(*rules.Checker) termWatcher { return *w })
 	enteredSecond := seen.sentTerm >= second || c.Term(follower) >= second
 	c.Crash(follower)
 
 	c.SlowStorage(follower, 0)
 	c.Restart(follower)
 	c.Sleep(c.Heartbeat() / 2)
-	if round.crashesAtReply && c.Features().PreVote {
-		c.Sleep(c.ElectionTimeout()) // It may refuse all votes after a start. Its pre-votes do not raise its term.
-	}
-	c.Unblock(sim.Trickle)
-	c.Sleep(c.Heartbeat()) // It shows the term on its disk, before a leader can raise that.
+	c.Term(follower) // The observer checks the term from its disk, before a leader can raise that.
 	c.Restart(others...)
 
 	receivedBoth := seen.newTerms >= 2 || seen.hasUnreadable && known < first && heldBoth
@@ -160,20 +172,6 @@ func holdTwoTerms(c *cluster.Cluster, follower int, round twoTermRound) (first, 
 		}})
 	}
 	return first, second, first < second && heldInFirst > 0 && held.Load() > 0
-}
-
-// deliverAppends delivers the AppendEntries requests of one term that are held for a follower.
-func deliverAppends(c *cluster.Cluster, follower, term int) {
-	appends := sim.MessageClass{
-		Name: fmt.Sprint("AppendEntries requests of term ", term),
-		Contains: func(m *trace.Message) bool {
-			return m.Raft != nil && m.Raft.Kind == raftiface.MessageAppendEntries && m.Raft.Term == term
-		},
-	}
-	for _, sender := range c.Others(follower) {
-		c.DeliverHeld(appends, sender, follower)
-	}
-	c.Sleep(time.Millisecond) // The follower acts on them before anything else arrives.
 }
 
 // A termWatcher follows the terms in a replica's messages. The observer's lock guards it.

@@ -1,0 +1,138 @@
+package persistence
+
+import (
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// A replyCrasher restarts replicas shortly after their first reply in a term. Figure 2 requires the term to be saved
+// before any reply, even one that refuses, so the replica must come back in that term. Term Monotonicity checks that.
+type replyCrasher struct {
+	c        *cluster.Cluster
+	slowSave time.Duration // how long the saves of a restarted replica take at most
+	handled  []int         // by replica, the latest term for which run has decided whether to crash it
+	crashes  int
+
+	// replied has, by replica, its initial term or the highest term of its replies. It is never less than handled. The
+	// observer's lock guards it.
+	replied []int
+}
+
+// newReplyCrasher starts to follow the replies in terms that are new to their senders. All replicas must be running.
+func newReplyCrasher(c *cluster.Cluster, slowSave time.Duration) *replyCrasher {
+	r := &replyCrasher{c: c, slowSave: slowSave}
+	for i := range c.Size() {
+		r.handled = append(r.handled, c.Term(i))
+	}
+	r.replied = slices.Clone(r.handled)
+	c.Observer().Subscribe(r.record)
+	return r
+}
+
+func (r *replyCrasher) record(e trace.Event) {
+	if e.Kind != trace.Sent || e.Message.Raft == nil {
+		return
+	}
+	switch m := e.Message.Raft; m.Kind {
+	case raftiface.MessageRequestVoteReply, raftiface.MessageAppendEntriesReply, raftiface.MessageInstallSnapshotReply:
+		r.replied[e.From] = max(r.replied[e.From], m.Term)
+	}
+}
+
+// run lets a time pass, in which it restarts replicas after their replies. All replicas must be running.
+func (r *replyCrasher) run(d time.Duration) {
+	c := r.c
+	var replied []int
+	hasNewTerm := func() bool {
+		replied = rules.Ask(c.Observer(), func(*rules.Checker) []int { return slices.Clone(r.replied) })
+		return !slices.Equal(replied, r.handled)
+	}
+
+	deadline := c.Now() + d
+	for c.Now() < deadline && c.Until(deadline-c.Now(), hasNewTerm) {
+		for replica, term := range replied {
+			if term > r.handled[replica] {
+				r.handleReply(replica, term)
+			}
+		}
+	}
+}
+
+// handleReply decides whether to restart a replica that has replied in a new term. GetState returns the saved term, so
+// a lower one is a good reason. Chance decides otherwise, because elections should also go on without crashes.
+func (r *replyCrasher) handleReply(replica, term int) {
+	c := r.c
+	r.handled[replica] = term
+	isUnsaved := c.Term(replica) < term
+	if !isUnsaved && r.crashes > 0 && c.Rand.IntN(2) == 0 {
+		return
+	}
+
+	c.Crash(replica)
+	r.crashes++
+	c.Sleep(time.Millisecond) // The checks only learn of the crash when its instant is over.
+
+	c.SlowStorage(replica, 0) // Make may save, and must still return promptly.
+	c.Restart(replica)
+	c.Term(replica) // The observer checks the term from its disk, before a leader can raise that.
+	c.StallStorage(replica, r.slowSave)
+}
+
+// hasReached reports whether a replica has crashed after a reply. It also returns true if the replies show no
+// terms, because no other seed would do better.
+func (r *replyCrasher) hasReached() bool {
+	return r.crashes > 0 || !rules.Ask(r.c.Observer(), func(c *rules.Checker) bool { return c.HaveRepliesTerms(0) })
+}
+
+// A missedElectionRound says which replica misses an election.
+type missedElectionRound struct {
+	wasLeader bool // it is the leader, and is disconnected; otherwise it is a follower that is down
+	lags      bool // it also misses a command, so it may have to reject the new leader's first request
+}
+
+var missedElectionRounds = []missedElectionRound{{}, {lags: true}, {wasLeader: true}}
+
+// missedElectionRepeats is how often each round is played. Chance decides how long a save takes.
+const missedElectionRepeats = 3
+
+// missElection lets a replica with a slow disk learn a term from its leader instead of a candidate, and crashes it
+// after its reply. It returns the result of [replyCrasher.hasReached].
+func missElection(c *cluster.Cluster, round missedElectionRound, slowSave time.Duration) (reached bool) {
+	leader := c.CheckOneLeader()
+	term := c.Term(leader)
+	absent := leader
+	if round.wasLeader {
+		c.Disconnect(absent)
+	} else {
+		absent = c.NextAfter(leader, 1)
+		c.Crash(absent) // If it kept running, its own elections could raise its term.
+	}
+
+	others := c.Others(absent)
+	if round.lags {
+		c.Commit(len(others))
+	}
+	c.Reboot(others...)
+	c.CheckLeaderAfter(term, others...)
+
+	if round.wasLeader {
+		// The replies to its heartbeats would bring it the new term.
+		c.BlockTo(absent, "replies to this replica", func(_ int, m *trace.Message) bool { return sim.IsReply(m) })
+		c.Connect(absent)
+	} else {
+		c.Restart(absent)
+	}
+	c.StallStorage(absent, slowSave)
+	crasher := newReplyCrasher(c, slowSave)
+	crasher.run(2*c.Heartbeat() + slowSave)
+
+	c.Unblock(sim.Lose)
+	healDisks(c, slowSave)
+	return crasher.hasReached()
+}
