@@ -13,9 +13,9 @@ import (
 type claims struct {
 	firstTerm          int          // the term of the current instance's first message, or 0
 	highest            claim        // the highest term in any message; a crash resets it to the durable term
-	durable            claim        // the highest term except in vote requests, which may be sent before a save
+	durable            claim        // the highest term in a message that has to wait for that term's save
 	beforeCrash        claim        // the durable term at the last crash
-	replied            claim        // the highest term in a reply, except in refusals after a failed save
+	replied            claim        // like durable, but only for replies
 	repliedBeforeCrash claim        // the value of replied at the last crash
 	votes              map[int]vote // by term
 	lastEntry          claim        // the last entry known to be in the log; a crash resets it to acknowledged
@@ -87,7 +87,6 @@ func (m *model) recordSent(s sentMessage) {
 	}
 
 	r.recordTerm(s)
-	r.recordReplyTerm(s)
 }
 
 // recordVote records the ballot in a message.
@@ -112,22 +111,27 @@ func (r *replica) recordTerm(s sentMessage) {
 	if s.Term > r.highest.term {
 		r.highest = claim{term: s.Term, event: s.event}
 	}
-	if s.Term > r.durable.term && s.Kind != raftiface.MessageRequestVote {
-		r.durable = claim{term: s.Term, event: s.event}
+	if !r.mustHaveSavedTerm(s) {
+		return
+	}
+
+	saved := claim{term: s.Term, event: s.event}
+	if saved.term > r.durable.term {
+		r.durable = saved
+	}
+	if saved.term > r.replied.term && !isReplication(s.Message) {
+		r.replied = saved
 	}
 }
 
-// recordReplyTerm records the term of a reply, which the sender must have saved. A replica that has failed to save may
-// refuse requests, and the term in such a refusal may be the one that it could not save.
-func (r *replica) recordReplyTerm(s sentMessage) {
-	isRequest := s.Kind == raftiface.MessageRequestVote || isReplication(s.Message)
-	if isRequest || s.Term <= r.replied.term {
-		return
+// mustHaveSavedTerm reports whether the replica had to save its term before it sent a message. A candidate may request
+// votes while it is saving, and a replica may refuse requests in a term that it has failed to save. A later save does
+// not end the second exception, because a Raft that stores its term separately may have saved something else.
+func (r *replica) mustHaveSavedTerm(s sentMessage) bool {
+	if s.Kind == raftiface.MessageRequestVote {
+		return false
 	}
-	if !s.Yes && r.hasFailedSave(r.haltedAt, s.event.At) {
-		return
-	}
-	r.replied = claim{term: s.Term, event: s.event}
+	return isReplication(s.Message) || s.Yes || !r.hasFailedSave(r.haltedAt, s.event.At)
 }
 
 // recordVoteRequest records a candidate's election and the end of its log.

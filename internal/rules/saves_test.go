@@ -25,6 +25,9 @@ func TestRulesAfterFailedSave(t *testing.T) {
 	request := appendEntries(1, entry(1, 1), 1, 1)
 	receive := func(s *script) { s.request(0, 1, request, nil) }
 	reject := func(s *script) { s.reply(0, 1, request, no(1)) }
+	refuseLaterTerm := func(s *script) { s.request(3, 1, requestVote(5, entry(1, 1)), no(5)) }
+	voteInLaterTerm := func(s *script) { s.elect(3, 5, entry(1, 1), 1) }
+	restart := func(s *script) { s.restart(1) }
 
 	type steps = []func(*script)
 	for _, c := range []struct {
@@ -46,6 +49,10 @@ func TestRulesAfterFailedSave(t *testing.T) {
 		{"a follower votes twice", OneVote, steps{voteFor(3), fail, voteFor(0)}},
 		{"a follower rejects what it cannot save", "", steps{receive, fail, reject}},
 		{"it rejects a later request", AcknowledgedEntries, steps{fail, receive, reject}},
+		{"it loses the term of a refusal", "", steps{fail, refuseLaterTerm, restart, campaign}},
+		{"it loses the term of a vote", TermMonotonicity, steps{fail, voteInLaterTerm, restart, campaign}},
+		{"it had refused before the save failed", TermMonotonicity, steps{refuseLaterTerm, fail, restart, campaign}},
+		{"an earlier instance had failed", TermMonotonicity, steps{fail, restart, refuseLaterTerm, restart, campaign}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			failedAt = 0
