@@ -115,7 +115,7 @@ func (r *replica) recordTerm(s sentMessage) {
 		return
 	}
 
-	saved := claim{term: s.Term, event: s.event}
+	saved := claim{term: s.senderTerm(), event: s.event}
 	if saved.term > r.durable.term {
 		r.durable = saved
 	}

@@ -123,6 +123,15 @@ type sentMessage struct {
 // the term of the request.
 func (s sentMessage) accepts() bool { return s.Yes && s.request != nil && s.Term <= s.request.Term }
 
+// senderTerm returns the lowest term that the sender can be in. To accept a request is to enter its term, even if the
+// reply has an older term or none. Only the reply to a call shows for certain which request it answers.
+func (s sentMessage) senderTerm() int {
+	if s.event.Message.Request != nil && s.accepts() {
+		return s.request.Term
+	}
+	return s.Term
+}
+
 // grantsVote reports whether the message gives a vote.
 func (s sentMessage) grantsVote() bool {
 	return s.Kind == raftiface.MessageRequestVoteReply && s.accepts()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -70,6 +71,28 @@ func TestRulesAfterFailedSave(t *testing.T) {
 			}
 			requireRule(t, c.rule, checker)
 			require.Equal(t, c.rule == AcknowledgedEntries, checker.models[1].hasUnjustifiedRejection())
+		})
+	}
+}
+
+// Many labs set a reply's term before they update their own, or only when they refuse.
+func TestAcceptingARequestClaimsItsTerm(t *testing.T) {
+	const requestTerm = 5
+	for name, c := range map[string]struct {
+		reply *trace.Message
+		want  Property
+	}{
+		"it accepts without a term":    {yes(0), TermMonotonicity},
+		"it accepts with its old term": {yes(1), TermMonotonicity},
+		"it refuses with its old term": {no(1), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := elected()
+			s.elect(3, requestTerm, entry(1, 1), 0, 4)
+			s.request(3, 2, bareHeartbeat(requestTerm), c.reply)
+			s.restart(2)
+			s.request(2, 1, requestVote(2, Entry{}), nil)
+			s.requireInvalid(t, c.want, raftiface.AllVoters(5))
 		})
 	}
 }
