@@ -149,8 +149,10 @@ func (c *Checker) MayHaveAcknowledged(follower, leader, index int) bool {
 	return acked.Term == c.LastLedTerm(leader) && acked.Index >= index
 }
 
-// HaveRepliesTerms reports whether a reply to AppendEntries in a replica's cluster has had a readable term.
-func (c *Checker) HaveRepliesTerms(replica int) bool { return c.models[replica].termsReplied }
+// RepliedTerm returns the highest term that a replica must have saved because it has replied in it, or 0.
+func (c *Checker) RepliedTerm(replica int) int {
+	return c.models[replica].replicas[replica].replied.term
+}
 
 // HasCommittedAll reports whether the commit index of a leader has reached the last entry that it sent.
 func (c *Checker) HasCommittedAll(leader int) bool {

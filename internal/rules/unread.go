@@ -312,6 +312,16 @@ func (c *Checker) omissions() (all []omission) {
 	return all
 }
 
+// CannotReadReplies reports whether no reply to AppendEntries has shown a term, for a reason that the result names in
+// [Checker.Unread].
+func (c *Checker) CannotReadReplies() bool {
+	unread := c.readability.unread
+	for _, o := range c.omissions() {
+		unread |= o.parts
+	}
+	return unread&appendReplies != 0 && !c.models[0].termsReplied
+}
+
 // noteOmissions adds the omissions to Unread. It is called at the end of a run, when no message can follow.
 func (c *Checker) noteOmissions() {
 	c.Unread = slices.Clip(c.Unread)

@@ -80,6 +80,28 @@ func TestRulesThatAreOff(t *testing.T) {
 	}
 }
 
+func TestCannotReadReplies(t *testing.T) {
+	withoutReplyTerms := func(m *trace.Message) {
+		if m.Request != nil {
+			m.Raft.Term = 0
+		}
+	}
+	for name, c := range map[string]struct {
+		change func(m *trace.Message)
+		want   bool
+	}{
+		"everything is readable":     {func(*trace.Message) {}, false},
+		"replies have no terms":      {withoutReplyTerms, false},
+		"votes are unreadable":       {unreadable(raftiface.MessageRequestVote, "Step"), false},
+		"the replies are unreadable": {unreadable(raftiface.MessageAppendEntriesReply, "Append"), true},
+		"everything is misread":      {func(m *trace.Message) { m.Raft = &raftiface.Message{} }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, c.want, resultOf(c.change).Rules.CannotReadReplies())
+		})
+	}
+}
+
 func TestIgnoredRulesAreNotOff(t *testing.T) {
 	r := resultOf(func(m *trace.Message) { m.Raft.Commit = -1 }, CommitQuorum)
 	require.Equal(t, []Property{PersistBeforeReply}, r.Rules.IncompleteRules())

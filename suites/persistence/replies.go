@@ -8,7 +8,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
-	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // A replyCrasher restarts replicas shortly after their first reply in a term. Figure 2 requires the term to be saved
@@ -17,65 +16,56 @@ type replyCrasher struct {
 	c        *cluster.Cluster
 	slowSave time.Duration // how long the saves of a restarted replica take at most
 	handled  []int         // by replica, the latest term for which run has decided whether to crash it
-	crashes  int
-
-	// replied has, by replica, its initial term or the highest term of its replies. It is never less than handled. The
-	// observer's lock guards it.
-	replied []int
+	crashed  [][]int       // by replica, the terms of the replies after which it has crashed
 }
 
-// newReplyCrasher starts to follow the replies in terms that are new to their senders. All replicas must be running.
+// newReplyCrasher returns a crasher for the replies in terms that are new to their senders. All replicas must be
+// running.
 func newReplyCrasher(c *cluster.Cluster, slowSave time.Duration) *replyCrasher {
-	r := &replyCrasher{c: c, slowSave: slowSave}
+	r := &replyCrasher{c: c, slowSave: slowSave, crashed: make([][]int, c.Size())}
 	for i := range c.Size() {
 		r.handled = append(r.handled, c.Term(i))
 	}
-	r.replied = slices.Clone(r.handled)
-	c.Observer().Subscribe(r.record)
 	return r
-}
-
-func (r *replyCrasher) record(e trace.Event) {
-	if e.Kind != trace.Sent || e.Message.Raft == nil {
-		return
-	}
-	switch m := e.Message.Raft; m.Kind {
-	case raftiface.MessageRequestVoteReply, raftiface.MessageAppendEntriesReply, raftiface.MessageInstallSnapshotReply:
-		r.replied[e.From] = max(r.replied[e.From], m.Term)
-	}
 }
 
 // run lets a time pass, in which it restarts replicas after their replies. All replicas must be running.
 func (r *replyCrasher) run(d time.Duration) {
 	c := r.c
-	var replied []int
-	hasNewTerm := func() bool {
-		replied = rules.Ask(c.Observer(), func(*rules.Checker) []int { return slices.Clone(r.replied) })
-		return !slices.Equal(replied, r.handled)
-	}
+	replicas := c.Others()
+	anyHasNewReply := func() bool { return slices.ContainsFunc(replicas, r.hasNewReply) }
 
 	deadline := c.Now() + d
-	for c.Now() < deadline && c.Until(deadline-c.Now(), hasNewTerm) {
-		for replica, term := range replied {
-			if term > r.handled[replica] {
-				r.handleReply(replica, term)
+	for c.Now() < deadline && c.Until(deadline-c.Now(), anyHasNewReply) {
+		for _, replica := range replicas {
+			if r.hasNewReply(replica) {
+				r.handleReply(replica, r.repliedTerm(replica))
 			}
 		}
 	}
 }
 
+func (r *replyCrasher) hasNewReply(replica int) bool {
+	return r.repliedTerm(replica) > r.handled[replica]
+}
+
+func (r *replyCrasher) repliedTerm(replica int) int {
+	return rules.Ask(r.c.Observer(), func(checker *rules.Checker) int { return checker.RepliedTerm(replica) })
+}
+
 // handleReply decides whether to restart a replica that has replied in a new term. GetState returns the saved term, so
-// a lower one is a good reason. Chance decides otherwise, because elections should also go on without crashes.
+// a lower one is a good reason. Otherwise, chance decides after the replica's first crash, because elections should
+// also go on without crashes.
 func (r *replyCrasher) handleReply(replica, term int) {
 	c := r.c
 	r.handled[replica] = term
 	isUnsaved := c.Term(replica) < term
-	if !isUnsaved && r.crashes > 0 && c.Rand.IntN(2) == 0 {
+	if !isUnsaved && len(r.crashed[replica]) > 0 && c.Rand.IntN(2) == 0 {
 		return
 	}
 
 	c.Crash(replica)
-	r.crashes++
+	r.crashed[replica] = append(r.crashed[replica], term)
 	c.Sleep(time.Millisecond) // The checks only learn of the crash when its instant is over.
 
 	c.SlowStorage(replica, 0) // Make may save, and must still return promptly.
@@ -84,10 +74,9 @@ func (r *replyCrasher) handleReply(replica, term int) {
 	c.StallStorage(replica, r.slowSave)
 }
 
-// hasReached reports whether a replica has crashed after a reply. It also returns true if the replies show no
-// terms, because no other seed would do better.
-func (r *replyCrasher) hasReached() bool {
-	return r.crashes > 0 || !rules.Ask(r.c.Observer(), func(c *rules.Checker) bool { return c.HaveRepliesTerms(0) })
+// hasCrashedAny reports whether a replica has crashed after a reply.
+func (r *replyCrasher) hasCrashedAny() bool {
+	return slices.ContainsFunc(r.crashed, func(terms []int) bool { return len(terms) > 0 })
 }
 
 // A missedElectionRound says which replica misses an election.
@@ -102,7 +91,7 @@ var missedElectionRounds = []missedElectionRound{{}, {lags: true}, {wasLeader: t
 const missedElectionRepeats = 3
 
 // missElection lets a replica with a slow disk learn a term from its leader instead of a candidate, and crashes it
-// after its reply. It returns the result of [replyCrasher.hasReached].
+// after its reply. It reports whether that replica crashed after a reply in the term that it had missed.
 func missElection(c *cluster.Cluster, round missedElectionRound, slowSave time.Duration) (reached bool) {
 	leader := c.CheckOneLeader()
 	term := c.Term(leader)
@@ -119,7 +108,7 @@ func missElection(c *cluster.Cluster, round missedElectionRound, slowSave time.D
 		c.Commit(len(others))
 	}
 	c.Reboot(others...)
-	c.CheckLeaderAfter(term, others...)
+	missedTerm := c.Term(c.CheckLeaderAfter(term, others...))
 
 	if round.wasLeader {
 		// The replies to its heartbeats would bring it the new term.
@@ -134,5 +123,5 @@ func missElection(c *cluster.Cluster, round missedElectionRound, slowSave time.D
 
 	c.Unblock(sim.Lose)
 	healDisks(c, slowSave)
-	return crasher.hasReached()
+	return slices.Contains(crasher.crashed[absent], missedTerm)
 }

@@ -56,7 +56,10 @@ func slowElections(c *cluster.Cluster) {
 	}
 
 	c.Require(receivedTwoTerms, "no restarted follower received the requests of two newer terms at once")
-	c.Require(crasher.hasReached(), "no replica replied in a new term while all disks were slow")
+	if rules.Ask(c.Observer(), (*rules.Checker).CannotReadReplies) {
+		return // No other seed would do better, and the result says that Term Monotonicity was not fully checked.
+	}
+	c.Require(crasher.hasCrashedAny(), "no replica replied in a new term while all disks were slow")
 	c.Require(crashedAfterMissing, "no replica replied in the term of an election that it had missed")
 }
 
