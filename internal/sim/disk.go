@@ -40,7 +40,7 @@ type storage struct {
 	onWrite func(write)     // simulates limited disk bandwidth
 	onSave  func(saves int) // simulates [Sim.SlowStorage]
 
-	// beforeSave simulates [Sim.StallStorage]. It runs before the content is stored and the save is
+	// beforeSave simulates [Sim.DeferSaves]. It runs before the content is stored and the save is
 	// numbered. At most one of beforeSave and onSave is set.
 	beforeSave func(saves int)
 }

@@ -109,11 +109,11 @@ func TestSlowStorage(t *testing.T) {
 	}
 }
 
-func TestCrashLosesAStalledSave(t *testing.T) {
+func TestCrashLosesADeferredSave(t *testing.T) {
 	s := newIdle(func(config *Config, _ *Hooks) { config.Implementation.UnlockedSaves = true })
 	var returned, afterCrash int
 	s.Run(t, func() {
-		s.StallStorage(0, time.Second)
+		s.DeferSaves(0, time.Second)
 		disk := s.nodes[0].latest.Load().Disk
 		disk.Save([]byte("old"), nil)
 		returned = s.RaftStateSize(0)

@@ -23,7 +23,7 @@
 //	sim.go       Rand, Seed, Size, Others, NextAfter, Members, Traffic, Sent
 //	time.go      Now, Sleep, Until, Go, InBackground; Scaled, Heartbeat and ElectionTimeout follow the Raft
 //	faults.go    IsUp, Crash, Shutdown, Restart, Reboot, CrashAll, RestartAll, Wipe, CrashBeforeSave,
-//	             CrashAfterSave, SlowStorage, StallStorage, Pause, Nemesis
+//	             CrashAfterSave, SlowStorage, DeferSaves, Pause, Nemesis
 //	links.go     SetNetwork, SetLink, CutLink, HealLink, HoldLink, ReleaseLink, Disconnect, Connect, Connected,
 //	             Partition, Star, Heal
 //	stalls.go    StallLocks, Freeze, Thaw, StopStalls, WithoutStalls

@@ -290,11 +290,11 @@ func (s *Sim) SlowStorage(node int, d time.Duration) {
 	s.InjectOrHeal(d == 0, "slow-storage", []int{node}, text, func() { s.delaySaves(node, d) })
 }
 
-// StallStorage is like [Sim.SlowStorage], but a Save that waits stores its content only at the end, so a crash can lose
+// DeferSaves is like [Sim.SlowStorage], but a Save that waits stores its content only at the end, so a crash can lose
 // it, and concurrent saves can overtake each other. d must be positive; SlowStorage heals this fault too.
 //
 // For the checks, such a save begins when it is stored. So Persist Before Reply is stricter under SlowStorage.
-func (s *Sim) StallStorage(node int, d time.Duration) {
+func (s *Sim) DeferSaves(node int, d time.Duration) {
 	if !s.config.Implementation.UnlockedSaves {
 		s.SlowStorage(node, d)
 		return

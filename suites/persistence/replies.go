@@ -71,7 +71,7 @@ func (r *replyCrasher) handleReply(replica, term int) {
 	c.SlowStorage(replica, 0) // Make may save, and must still return promptly.
 	c.Restart(replica)
 	c.Term(replica) // The observer checks the term from its disk, before a leader can raise that.
-	c.StallStorage(replica, r.slowSave)
+	c.DeferSaves(replica, r.slowSave)
 }
 
 // hasCrashedAny reports whether a replica has crashed after a reply.
@@ -117,7 +117,7 @@ func missElection(c *cluster.Cluster, round missedElectionRound, slowSave time.D
 	} else {
 		c.Restart(absent)
 	}
-	c.StallStorage(absent, slowSave)
+	c.DeferSaves(absent, slowSave)
 	crasher := newReplyCrasher(c, slowSave)
 	crasher.run(2*c.Heartbeat() + slowSave)
 

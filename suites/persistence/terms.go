@@ -26,7 +26,7 @@ func slowElections(c *cluster.Cluster) {
 	}
 
 	for i := range c.Size() {
-		c.StallStorage(i, slowSave)
+		c.DeferSaves(i, slowSave)
 	}
 	crasher := newReplyCrasher(c, slowSave)
 	for range 10 {
