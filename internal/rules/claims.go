@@ -125,13 +125,16 @@ func (r *replica) recordTerm(s sentMessage) {
 }
 
 // mustHaveSavedTerm reports whether the replica had to save its term before it sent a message. A candidate may request
-// votes while it is saving, and a replica may refuse requests in a term that it has failed to save. A later save does
-// not end the second exception, because a Raft that stores its term separately may have saved something else.
+// votes while it is saving. And once a save has failed, the instance may refuse requests in an unsaved term, even after
+// later saves, because those need not contain the term. Any reply to InstallSnapshot may be such a refusal, because
+// Figure 13 has no field for success.
 func (r *replica) mustHaveSavedTerm(s sentMessage) bool {
 	if s.Kind == raftiface.MessageRequestVote {
 		return false
 	}
-	return isReplication(s.Message) || s.Yes || !r.hasFailedSave(r.haltedAt, s.event.At)
+	mayBeRefusal := !isReplication(s.Message) && !s.Yes
+	couldNotSave := s.hasDiskError() || r.hasFailedSave(r.haltedAt, s.event.At)
+	return !(mayBeRefusal && couldNotSave)
 }
 
 // recordVoteRequest records a candidate's election and the end of its log.

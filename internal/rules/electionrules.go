@@ -126,7 +126,7 @@ const maxVoteRequestDelay = 5 * time.Second
 // mayHaveWithdrawn reports whether the sender may have given up its own election in a term, because it could not
 // persist its vote. Only the candidate counts that vote, so it is then free to vote for one other replica.
 func (m *model) mayHaveWithdrawn(s sentMessage, term int) bool {
-	if decoded := s.event.Message.Decoded; decoded != nil && decoded.HasDiskError {
+	if s.hasDiskError() {
 		return true
 	}
 

@@ -132,6 +132,12 @@ func (s sentMessage) senderTerm() int {
 	return s.Term
 }
 
+// hasDiskError reports whether the sender is a program's process in which a write or an fsync has failed.
+func (s sentMessage) hasDiskError() bool {
+	decoded := s.event.Message.Decoded
+	return decoded != nil && decoded.HasDiskError
+}
+
 // grantsVote reports whether the message gives a vote.
 func (s sentMessage) grantsVote() bool {
 	return s.Kind == raftiface.MessageRequestVoteReply && s.accepts()

@@ -51,6 +51,7 @@ func TestRulesAfterFailedSave(t *testing.T) {
 		{"a follower rejects what it cannot save", "", steps{receive, fail, reject}},
 		{"it rejects a later request", AcknowledgedEntries, steps{fail, receive, reject}},
 		{"it loses the term of a refusal", "", steps{fail, refuseLaterTerm, restart, campaign}},
+		{"it has saved entries in between", "", steps{fail, receive, refuseLaterTerm, restart, campaign}},
 		{"it loses the term of a vote", TermMonotonicity, steps{fail, voteInLaterTerm, restart, campaign}},
 		{"it had refused before the save failed", TermMonotonicity, steps{refuseLaterTerm, fail, restart, campaign}},
 		{"an earlier instance had failed", TermMonotonicity, steps{fail, restart, refuseLaterTerm, restart, campaign}},

@@ -135,6 +135,12 @@ func TestRulesThatBytesCannotShow(t *testing.T) {
 				s.request(1, 2, requestVote(2, entry(1, 1)), nil)
 				s.elect(3, 2, entry(1, 1), 1)
 			}},
+		{"a voter could not save the term", TermMonotonicity, trace.Decoded{HasDiskError: true},
+			timedRules, func(s *script) {
+				s.request(3, 1, requestVote(5, entry(1, 1)), no(5))
+				s.restart(1)
+				s.request(1, 2, requestVote(2, entry(1, 1)), nil)
+			}},
 		{"an acknowledgement has waited in a queue", TermMonotonicity, trace.Decoded{}, timedRules, func(s *script) {
 			s.request(0, 1, appendEntries(1, entry(1, 1), 1, 1), nil)
 			s.request(1, 2, requestVote(2, entry(2, 1)), nil)
