@@ -20,10 +20,10 @@ type Raft interface {
 	// GetState returns the replica's current term and whether it believes that it
 	// is the leader. A replica's term never decreases, not even across a restart
 	// (Raft paper, section 5.1). After a restart, it is also at least the term of
-	// every request that the replica has accepted, and of every reply, including
-	// refusals. The exceptions are pre-votes, and refusals between a failed save and
-	// the next restart. Both results must describe the same moment, so read them in
-	// one critical section.
+	// every request that the replica has accepted, and of every reply that it has
+	// sent, including refusals. The exceptions are pre-votes and their replies, and
+	// refusals between a failed save and the next restart. Both results must describe
+	// the same moment, so read them in one critical section.
 	//
 	// If a replica saves its state later than it changes it, GetState must return
 	// the saved term. The replica also must not deliver an entry that was committed

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"fmt"
 	"math"
 	"time"
 
@@ -56,6 +57,17 @@ func (s *claims) hasVotedSince(since time.Duration) bool {
 	return false
 }
 
+// isTermInferred reports whether the term of a claim is that of an accepted request, and differs from the reply's.
+func (c claim) isTermInferred() bool { return c.term != c.event.Message.Raft.Term }
+
+// describeTerm completes the sentence "the replica ..." with the evidence for its term.
+func (c claim) describeTerm() string {
+	if c.isTermInferred() {
+		return fmt.Sprint("accepted a request of term ", c.term)
+	}
+	return fmt.Sprint("was in term ", c.term)
+}
+
 // recordSent records what a message reveals about its sender. It runs after the rules have checked the message.
 func (m *model) recordSent(s sentMessage) {
 	m.countSent(s)
@@ -108,19 +120,20 @@ func (r *replica) recordTerm(s sentMessage) {
 	if r.firstTerm == 0 {
 		r.firstTerm = s.Term
 	}
-	if s.Term > r.highest.term {
-		r.highest = claim{term: s.Term, event: s.event}
+
+	latest := claim{term: s.senderTerm(), event: s.event}
+	if latest.term > r.highest.term {
+		r.highest = latest
 	}
+
 	if !r.mustHaveSavedTerm(s) {
 		return
 	}
-
-	saved := claim{term: s.senderTerm(), event: s.event}
-	if saved.term > r.durable.term {
-		r.durable = saved
+	if latest.term > r.durable.term {
+		r.durable = latest
 	}
-	if saved.term > r.replied.term && !isReplication(s.Message) {
-		r.replied = saved
+	if latest.term > r.replied.term && !isReplication(s.Message) {
+		r.replied = latest
 	}
 }
 

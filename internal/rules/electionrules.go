@@ -32,8 +32,8 @@ func checkRequestTerm(m *model, s sentMessage) *InvalidMessage {
 			s.from, r.ledTerm, s.Term).addCause("it must set the Term field of each request to its current term")
 	}
 	return s.invalid(before.event,
-		"replica %d is in term %d after its restart, but at %.6fs, before the restart, it was in term %d",
-		s.from, s.Term, before.event.At.Seconds(), before.term)
+		"replica %d is in term %d after its restart, but at %.6fs, before the restart, it %s",
+		s.from, s.Term, before.event.At.Seconds(), before.describeTerm())
 }
 
 // checkReplyTerm checks that a replica does not accept a request whose term was already stale on arrival (§5.1).
@@ -59,8 +59,8 @@ func checkReplyTerm(m *model, s sentMessage) *InvalidMessage {
 		return nil
 	}
 	return s.invalid(highest.event,
-		"replica %d %s in term %d, but at %.6fs, before it received this request, it was in term %d",
-		s.from, action, s.request.Term, highest.event.At.Seconds(), highest.term)
+		"replica %d %s in term %d, but at %.6fs, before it received this request, it %s",
+		s.from, action, s.request.Term, highest.event.At.Seconds(), highest.describeTerm())
 }
 
 // checkTimeout checks Election Timeout: a follower does not start an election right after hearing from its leader. That

@@ -289,8 +289,11 @@ func (s *safetyChecker) checkRestoredTerm(beforeCrash claim, shown trace.Event) 
 		return
 	}
 
-	text := fmt.Sprintf("replied to replica %d in term %d, so it should have saved that term",
-		reply.To, beforeCrash.term)
+	evidence := fmt.Sprintf("replied to replica %d in term %d", reply.To, beforeCrash.term)
+	if beforeCrash.isTermInferred() {
+		evidence = beforeCrash.describeTerm()
+	}
+	text := evidence + ", so it should have saved that term"
 	replied := Fact{At: reply.At, Replica: reply.From, Text: text, Term: beforeCrash.term}
 	s.report(TermMonotonicity, shown.At, replied, factOf(shown, ", after a restart"))
 	s.first.quotesMessage = true

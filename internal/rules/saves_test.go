@@ -79,22 +79,51 @@ func TestRulesAfterFailedSave(t *testing.T) {
 // Many labs set a reply's term before they update their own, or only when they refuse.
 func TestAcceptingARequestClaimsItsTerm(t *testing.T) {
 	const requestTerm = 5
-	for name, c := range map[string]struct {
-		reply *trace.Message
-		want  Property
-	}{
-		"it accepts without a term":    {yes(0), TermMonotonicity},
-		"it accepts with its old term": {yes(1), TermMonotonicity},
-		"it refuses with its old term": {no(1), ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := elected()
-			s.elect(3, requestTerm, entry(1, 1), 0, 4)
-			s.request(3, 2, bareHeartbeat(requestTerm), c.reply)
+	replies := map[string]*trace.Message{
+		"it accepts without a term":    yes(0),
+		"it accepts with its old term": yes(1),
+		"it refuses with its old term": no(1),
+	}
+	relapses := map[string]func(*script){
+		"follows the old leader": func(s *script) { s.request(0, 2, bareHeartbeat(1), yes(1)) },
+		"restarts and campaigns": func(s *script) {
 			s.restart(2)
 			s.request(2, 1, requestVote(2, Entry{}), nil)
-			s.requireInvalid(t, c.want, raftiface.AllVoters(5))
-		})
+		},
+		"restarts and reports its old term": func(s *script) {
+			s.restart(2)
+			s.add(trace.Shown, 2, -1, nil)
+			s.events[len(s.events)-1].Term = 1
+		},
+	}
+	for first, reply := range replies {
+		for then, relapse := range relapses {
+			t.Run(first+" and "+then, func(t *testing.T) {
+				s := elected()
+				s.elect(3, requestTerm, entry(1, 1), 1, 4)
+				s.request(3, 2, bareHeartbeat(requestTerm), reply)
+				relapse(s)
+
+				o := Observe(Config{
+					Replicas: 5,
+					Members:  raftiface.AllVoters(5),
+					Ignored:  []Property{PersistBeforeReply}, // A script has no events for its saves.
+				})
+				o.Begin(func() time.Duration { return time.Hour })
+				for _, e := range s.events {
+					o.Add(e)
+				}
+
+				failure := o.End(nil).Failure
+				if !reply.Raft.Yes {
+					require.Nil(t, failure)
+					return
+				}
+				require.NotNil(t, failure)
+				require.Equal(t, TermMonotonicity, failure.Property)
+				require.Contains(t, failure.What[0], "accepted a request of term 5")
+			})
+		}
 	}
 }
 

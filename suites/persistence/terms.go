@@ -57,7 +57,7 @@ func slowElections(c *cluster.Cluster) {
 
 	c.Require(receivedTwoTerms, "no restarted follower received the requests of two newer terms at once")
 	if rules.Ask(c.Observer(), (*rules.Checker).CannotReadReplies) {
-		return // No other seed would do better, and the result says that Term Monotonicity was not fully checked.
+		return // The result says that Term Monotonicity was not fully checked, and why.
 	}
 	c.Require(crasher.hasCrashedAny(), "no replica replied in a new term while all disks were slow")
 	c.Require(crashedAfterMissing, "no replica replied in the term of an election that it had missed")
