@@ -88,7 +88,7 @@ func (c *Checker) blameMessage(invalid *InvalidMessage, s sentMessage) blame {
 
 	switch invalid.Rule {
 	case TermMonotonicity:
-		return m.blameTerm(since, at)
+		return m.blameTerm(c.models[s.from].replicas[s.from].beforeCrash.term, since, at)
 	case OneVote:
 		return firstOf(m.blameDecrease(CurrentTerm, since, at), m.blameVote(s, since), m.blameCrash(VotedFor, since))
 	case LeaderAppendOnly:
@@ -125,7 +125,7 @@ func (c *Checker) blameViolation(v *Violation) blame {
 	other := c.variables.instances[first.Replica]
 	switch v.Property {
 	case TermMonotonicity:
-		return m.blameTerm(first.At, last.At)
+		return m.blameTerm(first.Term, first.At, last.At)
 	case ElectionSafety:
 		b := c.blameLeader(last.Replica, last.Term, last.At)
 		before := c.blameLeader(first.Replica, first.Term, first.At)
@@ -205,11 +205,18 @@ var variableNouns = map[Variable]string{
 	CurrentTerm: "term", VotedFor: "vote", Log: "log", CommitIndex: "commit index", LastApplied: "last applied index",
 }
 
-// blameTerm explains why a replica has a lower term than at an earlier time.
-func (m *instanceVars) blameTerm(since, until time.Duration) blame {
+// blameTerm explains why a replica has a lower term than at an earlier time. If it has crashed since then,
+// durableTerm is the term that it should have restored.
+func (m *instanceVars) blameTerm(durableTerm int, since, until time.Duration) blame {
 	for instance := m; instance != nil; instance = instance.earlier {
 		if b := instance.blameDecrease(CurrentTerm, since, until); b.fact != "" {
 			return b
+		}
+	}
+
+	if before := m.instanceAt(since); before != nil {
+		if term, ok := before.termAt(since); ok && term < durableTerm {
+			return blame{} // It was not in that term when it claimed it, so the restart is not the cause.
 		}
 	}
 	return m.blameCrash(CurrentTerm, since)

@@ -160,7 +160,7 @@ func (c *Checker) HasCommittedAll(leader int) bool {
 	return r.committed > 0 && r.committed >= r.lastEntry.entry.Index
 }
 
-// HighestTerm returns the highest term that a replica has shown, or had in a message.
+// HighestTerm returns the highest term that a replica has shown, had in a message, or accepted a request in.
 func (c *Checker) HighestTerm() (term int) {
 	for i, shown := range c.shown {
 		term = max(term, shown.Term, c.models[i].replicas[i].highest.term)

@@ -13,8 +13,8 @@ import (
 // its term and its log, which its later messages must not contradict.
 type claims struct {
 	firstTerm          int          // the term of the current instance's first message, or 0
-	highest            claim        // the highest term in any message; a crash resets it to the durable term
-	durable            claim        // the highest term in a message that has to wait for that term's save
+	highest            claim        // the highest senderTerm of any message; a crash resets it to the durable term
+	durable            claim        // like highest, but only for messages that must wait for the term's save
 	beforeCrash        claim        // the durable term at the last crash
 	replied            claim        // like durable, but only for replies
 	repliedBeforeCrash claim        // the value of replied at the last crash
@@ -57,7 +57,8 @@ func (s *claims) hasVotedSince(since time.Duration) bool {
 	return false
 }
 
-// isTermInferred reports whether the term of a claim is that of an accepted request, and differs from the reply's.
+// isTermInferred reports whether the term of a claim is that of an accepted request, and differs from the reply's. The
+// claim must have an event and no entry.
 func (c claim) isTermInferred() bool { return c.term != c.event.Message.Raft.Term }
 
 // describeTerm completes the sentence "the replica ..." with the evidence for its term.
@@ -139,8 +140,8 @@ func (r *replica) recordTerm(s sentMessage) {
 
 // mustHaveSavedTerm reports whether the replica had to save its term before it sent a message. A candidate may request
 // votes while it is saving. And once a save has failed, the instance may refuse requests in an unsaved term, even after
-// later saves, because those need not contain the term. Any reply to InstallSnapshot may be such a refusal, because
-// Figure 13 has no field for success.
+// later saves, because those need not contain the term. A reply to InstallSnapshot usually looks like a refusal,
+// because Figure 13 has no field for success.
 func (r *replica) mustHaveSavedTerm(s sentMessage) bool {
 	if s.Kind == raftiface.MessageRequestVote {
 		return false

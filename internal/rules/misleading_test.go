@@ -209,30 +209,39 @@ func TestBlameSurvivesRestarts(t *testing.T) {
 	}
 }
 
-// The second instance restores term 5 and saves term 3, so the third one is right to restore term 3.
-func TestTermIsLoweredBetweenRestarts(t *testing.T) {
-	explain := func(termsOfSecond ...int) string {
-		now := time.Duration(0)
-		o := Observe(Config{Replicas: 3})
-		o.Begin(func() time.Duration { return now })
-		add := func(kind trace.Kind) {
-			o.Add(trace.Event{At: now, Kind: kind, To: -1})
+// explainLostTerm explains why a replica has restarted without term 5, which its first instance had claimed. Each
+// argument lists the terms that one crashed instance has assigned and saved.
+func explainLostTerm(instances ...[]int) string {
+	now := time.Duration(0)
+	o := Observe(Config{Replicas: 3})
+	o.Begin(func() time.Duration { return now })
+	add := func(kind trace.Kind) {
+		o.Add(trace.Event{At: now, Kind: kind, To: -1})
+		now += time.Second
+	}
+	for instance, terms := range instances {
+		add(trace.Booted)
+		for _, term := range terms {
+			o.Assign(0, bubble.Assignment{Field: "currentTerm", Owner: instance, Value: term})
+			o.Add(trace.Event{At: now, Kind: trace.Saved, To: -1, Saves: o.saves[0] + 1})
 			now += time.Second
 		}
-		for instance, terms := range [][]int{{5}, termsOfSecond} {
-			add(trace.Booted)
-			for _, term := range terms {
-				o.Assign(0, bubble.Assignment{Field: "currentTerm", Owner: instance, Value: term})
-				o.Add(trace.Event{At: now, Kind: trace.Saved, To: -1, Saves: o.saves[0] + 1})
-				now += time.Second
-			}
-			add(trace.Halted)
-		}
-		add(trace.Booted)
-		return o.checker.variables.instances[0].blameTerm(time.Second, now).fact
+		add(trace.Halted)
 	}
-	require.Contains(t, explain(5, 3), "decreased the term from 5 to 3")
-	require.Empty(t, explain(), "its assignments were not recorded")
+	add(trace.Booted)
+	return o.checker.variables.instances[0].blameTerm(5, time.Second, now).fact
+}
+
+// The second instance restores term 5 and saves term 3, so the third one is right to restore term 3.
+func TestTermIsLoweredBetweenRestarts(t *testing.T) {
+	require.Contains(t, explainLostTerm([]int{5}, []int{5, 3}), "decreased the term from 5 to 3")
+	require.Empty(t, explainLostTerm([]int{5}, nil), "its assignments were not recorded")
+}
+
+// A replica that accepts a request without entering its term has no bug in the code that restores its state.
+func TestRestartIsNotBlamedForATermThatWasNeverEntered(t *testing.T) {
+	require.Contains(t, explainLostTerm([]int{5}), "did not have this term after its restart")
+	require.Empty(t, explainLostTerm([]int{1}))
 }
 
 // Replica 1 restarts with a snapshot up to index 1, and skips a command.

@@ -132,7 +132,7 @@ func (s sentMessage) senderTerm() int {
 	return s.Term
 }
 
-// hasDiskError reports whether the sender is a program's process in which a write or an fsync has failed.
+// hasDiskError reports whether the sender is a program's process that has had an injected disk error.
 func (s sentMessage) hasDiskError() bool {
 	decoded := s.event.Message.Decoded
 	return decoded != nil && decoded.HasDiskError

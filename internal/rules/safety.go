@@ -277,7 +277,7 @@ func (s *safetyChecker) checkTerm(r *instance, before, now trace.Event) {
 // because a term is saved before any reply (Figure 2). The results of GetState alone do not show the loss of that term
 // if the replica reports only what it has saved.
 //
-// Requests do not count, because a sole voter may lead a term that it is still saving.
+// The contract of GetState does not cover the replica's own requests, so those are left to checkRequestTerm.
 func (s *safetyChecker) checkRestoredTerm(beforeCrash claim, shown trace.Event) {
 	r := &s.replicas[shown.From]
 	reply := beforeCrash.event
@@ -291,7 +291,7 @@ func (s *safetyChecker) checkRestoredTerm(beforeCrash claim, shown trace.Event) 
 
 	evidence := fmt.Sprintf("replied to replica %d in term %d", reply.To, beforeCrash.term)
 	if beforeCrash.isTermInferred() {
-		evidence = beforeCrash.describeTerm()
+		evidence = fmt.Sprintf("%s from replica %d", beforeCrash.describeTerm(), reply.To)
 	}
 	text := evidence + ", so it should have saved that term"
 	replied := Fact{At: reply.At, Replica: reply.From, Text: text, Term: beforeCrash.term}

@@ -153,7 +153,7 @@ type Decoded struct {
 	Configurations []Configuration
 	// HidesSyncs means that the sender can sync files without an event, as C code does.
 	HidesSyncs bool
-	// HasDiskError means that a write or an fsync by the sender's process has failed.
+	// HasDiskError means that the sender's process has had an injected disk error.
 	HasDiskError bool
 }
 
