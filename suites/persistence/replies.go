@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // A replyCrasher restarts replicas shortly after their first reply in a term. Figure 2 requires the term to be saved
@@ -79,13 +81,14 @@ func (r *replyCrasher) hasCrashedAny() bool {
 	return slices.ContainsFunc(r.crashed, func(terms []int) bool { return len(terms) > 0 })
 }
 
-// A missedElectionRound says which replica misses an election.
+// A missedElectionRound describes the replica that misses an election. By default, it is a follower that is down.
 type missedElectionRound struct {
-	wasLeader bool // it is the leader, and is disconnected; otherwise it is a follower that is down
+	wasLeader bool // it is the leader instead, and is disconnected
+	campaigns bool // after its restart, it starts an election of its own before it hears from the new leader
 	lags      bool // it also misses a command, so it may have to reject the new leader's first request
 }
 
-var missedElectionRounds = []missedElectionRound{{}, {lags: true}, {wasLeader: true}}
+var missedElectionRounds = []missedElectionRound{{}, {lags: true}, {wasLeader: true}, {campaigns: true}}
 
 // missedElectionRepeats is how often each round is played. Chance decides how long a save takes.
 const missedElectionRepeats = 3
@@ -109,10 +112,14 @@ func missElection(c *cluster.Cluster, round missedElectionRound, slowSave time.D
 	}
 	c.Reboot(others...)
 	missedTerm := c.Term(c.CheckLeaderAfter(term, others...))
+	if round.campaigns {
+		c.Reboot(others...) // The leader's term must also be newer than that of the campaign.
+		missedTerm = c.Term(c.CheckLeaderAfter(missedTerm, others...))
+		campaignAlone(c, absent)
+	}
 
-	if round.wasLeader {
-		// The replies to its heartbeats would bring it the new term.
-		c.BlockTo(absent, "replies to this replica", func(_ int, m *trace.Message) bool { return sim.IsReply(m) })
+	holdRepliesAndLaterEntries(c, absent)
+	if c.IsUp(absent) {
 		c.Connect(absent)
 	} else {
 		c.Restart(absent)
@@ -124,4 +131,74 @@ func missElection(c *cluster.Cluster, round missedElectionRound, slowSave time.D
 	c.Unblock(sim.Lose)
 	healDisks(c, slowSave)
 	return slices.Contains(crasher.crashed[absent], missedTerm)
+}
+
+// campaignAlone restarts a replica without a network, and waits for it to start an election. A pre-vote does not show
+// in its term, so the wait then lasts until the timeout.
+func campaignAlone(c *cluster.Cluster, replica int) {
+	c.Disconnect(replica)
+	c.Restart(replica)
+	term := c.Term(replica)
+	c.Until(c.ElectionTimeout(), func() bool { return c.Term(replica) > term })
+}
+
+// holdRepliesAndLaterEntries holds back two kinds of messages to a replica. Replies to its own requests would bring it
+// the new term before the leader does. And once it has answered AppendEntries, entries would make it save that term
+// before it crashes.
+func holdRepliesAndLaterEntries(c *cluster.Cluster, replica int) {
+	what := []string{
+		fmt.Sprint("replies to replica ", replica),
+		"entries for it after its first reply to AppendEntries",
+	}
+	hasAnswered := false // guarded by the network's lock
+	c.BlockIf(what, func(from, to int, m *trace.Message) bool {
+		if from == replica && m.Raft != nil && m.Raft.Kind == raftiface.MessageAppendEntriesReply {
+			hasAnswered = true
+		}
+		hasEntries := m.Raft != nil && len(m.Raft.Entries) > 0
+		return to == replica && (sim.IsReply(m) || hasAnswered && hasEntries)
+	})
+}
+
+// staleLeaderRepeats is how often a follower gets a stale request during a save.
+const staleLeaderRepeats = 3
+
+// refuseStaleLeader lets a follower receive AppendEntries of an old term while it is saving a new one, which needs
+// UnlockedSaves. If it refuses that request, its reply carries the new term, and so must wait for the save.
+//
+// It reports whether both leaders' requests were delivered, and the follower crashed after a reply in the new term.
+func refuseStaleLeader(c *cluster.Cluster, slowSave time.Duration) (reached bool) {
+	follower := c.NextAfter(c.CheckOneLeader(), 1)
+	c.Crash(follower)
+	older, newer, _ := holdTwoTerms(c, follower, twoTermRound{})
+
+	c.Restart(follower)
+	c.Sleep(c.Heartbeat() / 2) // It might not serve requests immediately.
+	c.DeferSaves(follower, slowSave)
+	crasher := newReplyCrasher(c, slowSave)
+	deliveredNewer := deliverAppends(c, follower, newer)
+	deliveredOlder := deliverAppends(c, follower, older)
+	crasher.run(2*c.Heartbeat() + slowSave)
+
+	c.Unblock(sim.Lose)
+	healDisks(c, slowSave)
+	return older < newer && deliveredNewer && deliveredOlder && slices.Contains(crasher.crashed[follower], newer)
+}
+
+// deliverAppends delivers the AppendEntries requests of one term that are held for a follower, and reports whether
+// there were any.
+func deliverAppends(c *cluster.Cluster, follower, term int) (delivered bool) {
+	appends := sim.MessageClass{
+		Name: fmt.Sprint("AppendEntries requests of term ", term),
+		Contains: func(m *trace.Message) bool {
+			matches := m.Raft != nil && m.Raft.Kind == raftiface.MessageAppendEntries && m.Raft.Term == term
+			delivered = delivered || matches
+			return matches
+		},
+	}
+	for _, sender := range c.Others(follower) {
+		c.DeliverHeld(appends, sender, follower)
+	}
+	c.Sleep(time.Millisecond) // They arrive before the next delivery.
+	return delivered
 }

@@ -12,8 +12,8 @@ import (
 )
 
 // slowElections changes leaders often while every save takes about as long as an election. It then adds crashes
-// right after replies. Random partitions rarely make a replica save two terms at the same time, or learn a term from
-// AppendEntries, so the last two phases aim at those states.
+// right after replies. Random partitions rarely make a replica save two terms at the same time, learn a term from
+// AppendEntries, or get a stale request during a save, so the last three phases aim at those states.
 func slowElections(c *cluster.Cluster) {
 	c.Commit(c.Size())
 	slowSave := c.Scaled(5 * c.Heartbeat())
@@ -55,12 +55,23 @@ func slowElections(c *cluster.Cluster) {
 		}
 	}
 
+	crashedAfterStale := false
+	if c.HasUnlockedSaves() {
+		for range staleLeaderRepeats {
+			c.CommitWithin(sim.SettleTimeout+c.Timeout(), c.Size())
+			if refuseStaleLeader(c, slowSave) {
+				crashedAfterStale = true
+			}
+		}
+	}
+
 	c.Require(receivedTwoTerms, "no restarted follower received the requests of two newer terms at once")
 	if rules.Ask(c.Observer(), (*rules.Checker).CannotReadReplies) {
 		return // The result says that Term Monotonicity was not fully checked, and why.
 	}
 	c.Require(crasher.hasCrashedAny(), "no replica replied in a new term while all disks were slow")
 	c.Require(crashedAfterMissing, "no replica replied in the term of an election that it had missed")
+	c.Require(crashedAfterStale || !c.HasUnlockedSaves(), "no follower replied to the delayed requests of two leaders")
 }
 
 // healDisks makes all saves quick again, and waits for those in progress, which take at most slowSave.
