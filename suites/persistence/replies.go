@@ -16,15 +16,16 @@ import (
 // before any reply, even one that refuses, so the replica must come back in that term. Term Monotonicity checks that.
 type replyCrasher struct {
 	c        *cluster.Cluster
+	victims  []int         // the replicas that it may crash
 	slowSave time.Duration // how long the saves of a restarted replica take at most
 	handled  []int         // by replica, the latest term for which run has decided whether to crash it
 	crashed  [][]int       // by replica, the terms of the replies after which it has crashed
 }
 
-// newReplyCrasher returns a crasher for the replies in terms that are new to their senders. All replicas must be
+// newReplyCrasher returns a crasher for the victims' replies in terms that are new to them. All replicas must be
 // running.
-func newReplyCrasher(c *cluster.Cluster, slowSave time.Duration) *replyCrasher {
-	r := &replyCrasher{c: c, slowSave: slowSave, crashed: make([][]int, c.Size())}
+func newReplyCrasher(c *cluster.Cluster, slowSave time.Duration, victims ...int) *replyCrasher {
+	r := &replyCrasher{c: c, victims: victims, slowSave: slowSave, crashed: make([][]int, c.Size())}
 	for i := range c.Size() {
 		r.handled = append(r.handled, c.Term(i))
 	}
@@ -34,12 +35,11 @@ func newReplyCrasher(c *cluster.Cluster, slowSave time.Duration) *replyCrasher {
 // run lets a time pass, in which it restarts replicas after their replies. All replicas must be running.
 func (r *replyCrasher) run(d time.Duration) {
 	c := r.c
-	replicas := c.Others()
-	anyHasNewReply := func() bool { return slices.ContainsFunc(replicas, r.hasNewReply) }
+	anyHasNewReply := func() bool { return slices.ContainsFunc(r.victims, r.hasNewReply) }
 
 	deadline := c.Now() + d
 	for c.Now() < deadline && c.Until(deadline-c.Now(), anyHasNewReply) {
-		for _, replica := range replicas {
+		for _, replica := range r.victims {
 			if r.hasNewReply(replica) {
 				r.handleReply(replica, r.repliedTerm(replica))
 			}
@@ -118,14 +118,14 @@ func missElection(c *cluster.Cluster, round missedElectionRound, slowSave time.D
 		campaignAlone(c, absent)
 	}
 
-	holdRepliesAndLaterEntries(c, absent)
+	learnTermFromLeader(c, absent)
 	if c.IsUp(absent) {
 		c.Connect(absent)
 	} else {
 		c.Restart(absent)
 	}
 	c.DeferSaves(absent, slowSave)
-	crasher := newReplyCrasher(c, slowSave)
+	crasher := newReplyCrasher(c, slowSave, absent)
 	crasher.run(2*c.Heartbeat() + slowSave)
 
 	c.Unblock(sim.Lose)
@@ -142,22 +142,58 @@ func campaignAlone(c *cluster.Cluster, replica int) {
 	c.Until(c.ElectionTimeout(), func() bool { return c.Term(replica) > term })
 }
 
-// holdRepliesAndLaterEntries holds back two kinds of messages to a replica. Replies to its own requests would bring it
-// the new term before the leader does. And once it has answered AppendEntries, entries would make it save that term
-// before it crashes.
-func holdRepliesAndLaterEntries(c *cluster.Cluster, replica int) {
+// learnTermFromLeader holds back the messages that would make a replica save a new term for another reason than its
+// leader's first requests. Replies and vote requests would bring it that term earlier. And once it has answered
+// AppendEntries, entries would make it save the term before it crashes.
+func learnTermFromLeader(c *cluster.Cluster, replica int) {
 	what := []string{
-		fmt.Sprint("replies to replica ", replica),
+		fmt.Sprint("replies and vote requests to replica ", replica),
 		"entries for it after its first reply to AppendEntries",
 	}
 	hasAnswered := false // guarded by the network's lock
 	c.BlockIf(what, func(from, to int, m *trace.Message) bool {
-		if from == replica && m.Raft != nil && m.Raft.Kind == raftiface.MessageAppendEntriesReply {
+		if from == replica && hasKind(m, raftiface.MessageAppendEntriesReply) {
 			hasAnswered = true
 		}
+		bringsTerm := sim.IsReply(m) || hasKind(m, raftiface.MessageRequestVote)
 		hasEntries := m.Raft != nil && len(m.Raft.Entries) > 0
-		return to == replica && (sim.IsReply(m) || hasAnswered && hasEntries)
+		return to == replica && (bringsTerm || hasAnswered && hasEntries)
 	})
+}
+
+// hasKind reports whether a message is readable and of the given kind.
+func hasKind(m *trace.Message, kind raftiface.MessageKind) bool {
+	return m.Raft != nil && m.Raft.Kind == kind
+}
+
+// overtakenCandidateRepeats is how often a candidate is overtaken. Its own timer may expire first, which takes it back
+// to the pre-vote.
+const overtakenCandidateRepeats = 6
+
+// overtakeCandidate is for Rafts with pre-votes, in which a disconnected replica never becomes a candidate. It lets a
+// follower win a pre-vote but receive no votes, so that the others elect the leader of a later term. It reports whether
+// that follower became a candidate, and crashed after a reply in a later term.
+func overtakeCandidate(c *cluster.Cluster, slowSave time.Duration) (reached bool) {
+	leader := c.CheckOneLeader()
+	term := c.Term(leader)
+	candidate := c.NextAfter(leader, 1)
+
+	what := []string{"all votes", fmt.Sprint("the pre-vote requests of all but replica ", candidate)}
+	c.BlockIf(what, func(from, _ int, m *trace.Message) bool {
+		isRival := from != candidate && hasKind(m, raftiface.MessagePreVote)
+		return isRival || hasKind(m, raftiface.MessageRequestVoteReply)
+	})
+	c.Reboot(leader)
+	campaigned := c.Until(c.ElectionTimeout(), func() bool { return c.Term(candidate) > term })
+
+	learnTermFromLeader(c, candidate)
+	c.DeferSaves(candidate, slowSave)
+	crasher := newReplyCrasher(c, slowSave, candidate)
+	crasher.run(c.ElectionTimeout())
+
+	c.Unblock(sim.Lose)
+	healDisks(c, slowSave)
+	return campaigned && crasher.hasCrashedAny()
 }
 
 // staleLeaderRepeats is how often a follower gets a stale request during a save.
@@ -175,7 +211,7 @@ func refuseStaleLeader(c *cluster.Cluster, slowSave time.Duration) (reached bool
 	c.Restart(follower)
 	c.Sleep(c.Heartbeat() / 2) // It might not serve requests immediately.
 	c.DeferSaves(follower, slowSave)
-	crasher := newReplyCrasher(c, slowSave)
+	crasher := newReplyCrasher(c, slowSave, follower)
 	deliveredNewer := deliverAppends(c, follower, newer)
 	deliveredOlder := deliverAppends(c, follower, older)
 	crasher.run(2*c.Heartbeat() + slowSave)
@@ -191,7 +227,7 @@ func deliverAppends(c *cluster.Cluster, follower, term int) (delivered bool) {
 	appends := sim.MessageClass{
 		Name: fmt.Sprint("AppendEntries requests of term ", term),
 		Contains: func(m *trace.Message) bool {
-			matches := m.Raft != nil && m.Raft.Kind == raftiface.MessageAppendEntries && m.Raft.Term == term
+			matches := hasKind(m, raftiface.MessageAppendEntries) && m.Raft.Term == term
 			delivered = delivered || matches
 			return matches
 		},

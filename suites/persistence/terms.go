@@ -13,7 +13,7 @@ import (
 
 // slowElections changes leaders often while every save takes about as long as an election. It then adds crashes
 // right after replies. Random partitions rarely make a replica save two terms at the same time, learn a term from
-// AppendEntries, or get a stale request during a save, so the last three phases aim at those states.
+// AppendEntries, or get a stale request during a save, so the remaining phases aim at those states.
 func slowElections(c *cluster.Cluster) {
 	c.Commit(c.Size())
 	slowSave := c.Scaled(5 * c.Heartbeat())
@@ -28,41 +28,29 @@ func slowElections(c *cluster.Cluster) {
 	for i := range c.Size() {
 		c.DeferSaves(i, slowSave)
 	}
-	crasher := newReplyCrasher(c, slowSave)
+	crasher := newReplyCrasher(c, slowSave, c.Others()...)
 	for range 10 {
 		partitionAndHeal(c, crasher.run)
 	}
 	c.StopClients()
 	healDisks(c, slowSave) // The next phases need quick elections.
 
-	receivedTwoTerms := false
-	for range twoTermRepeats {
-		for _, round := range twoTermRounds {
-			c.CommitWithin(sim.SettleTimeout+c.Timeout(), c.Size())
-			if deliverTwoTerms(c, round) {
-				receivedTwoTerms = true
-			}
-		}
-	}
+	receivedTwoTerms := playRounds(c, twoTermRepeats*len(twoTermRounds), func(i int) bool {
+		return deliverTwoTerms(c, twoTermRounds[i%len(twoTermRounds)])
+	})
+	crashedAfterMissing := playRounds(c, missedElectionRepeats*len(missedElectionRounds), func(i int) bool {
+		return missElection(c, missedElectionRounds[i%len(missedElectionRounds)], slowSave)
+	})
 
-	crashedAfterMissing := false
-	for range missedElectionRepeats {
-		for _, round := range missedElectionRounds {
-			c.CommitWithin(sim.SettleTimeout+c.Timeout(), c.Size())
-			if missElection(c, round, slowSave) {
-				crashedAfterMissing = true
-			}
-		}
+	missedCandidate := false
+	if c.Features().PreVote {
+		overtake := func(int) bool { return overtakeCandidate(c, slowSave) }
+		missedCandidate = !playRounds(c, overtakenCandidateRepeats, overtake)
 	}
-
-	crashedAfterStale := false
+	missedStaleRequest := false
 	if c.HasUnlockedSaves() {
-		for range staleLeaderRepeats {
-			c.CommitWithin(sim.SettleTimeout+c.Timeout(), c.Size())
-			if refuseStaleLeader(c, slowSave) {
-				crashedAfterStale = true
-			}
-		}
+		refuse := func(int) bool { return refuseStaleLeader(c, slowSave) }
+		missedStaleRequest = !playRounds(c, staleLeaderRepeats, refuse)
 	}
 
 	c.Require(receivedTwoTerms, "no restarted follower received the requests of two newer terms at once")
@@ -71,7 +59,19 @@ func slowElections(c *cluster.Cluster) {
 	}
 	c.Require(crasher.hasCrashedAny(), "no replica replied in a new term while all disks were slow")
 	c.Require(crashedAfterMissing, "no replica replied in the term of an election that it had missed")
-	c.Require(crashedAfterStale || !c.HasUnlockedSaves(), "no follower replied to the delayed requests of two leaders")
+	c.Require(!missedCandidate, "no replica won a pre-vote and then replied to the leader of a later term")
+	c.Require(!missedStaleRequest, "no follower replied to the delayed requests of two leaders")
+}
+
+// playRounds plays n rounds, each on a cluster that has just committed on all replicas. It reports whether any of them
+// has reached its target state.
+func playRounds(c *cluster.Cluster, n int, play func(round int) (reached bool)) (anyReached bool) {
+	for round := range n {
+		c.CommitWithin(sim.SettleTimeout+c.Timeout(), c.Size())
+		reached := play(round)
+		anyReached = anyReached || reached
+	}
+	return anyReached
 }
 
 // healDisks makes all saves quick again, and waits for those in progress, which take at most slowSave.
