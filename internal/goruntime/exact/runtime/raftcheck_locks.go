@@ -119,6 +119,13 @@ func mayDelay(point int) {
 
 // runLockHook calls the hook of a goroutine's bubble, which may let the goroutine sleep.
 func runLockHook(gp *g, at [4]uintptr, point int) {
+	// Inside race.Disable, the detector would see the hook's memory accesses but not its synchronization, and report a
+	// race. Package sync only uses its own mutexes there: that of all Pools, which is never delayed, and the one inside
+	// an RWMutex, whose methods run the hook outside of race.Disable.
+	if gp.raceignore != 0 {
+		return
+	}
+
 	c := &gp.calls
 	c.hooked = true
 	if c.step.instant != gp.bubble.now {
