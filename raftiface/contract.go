@@ -14,7 +14,8 @@ type Raft interface {
 	// A true result does not guarantee a commit, because the leader may lose its leadership before the
 	// command is committed. Indexes start at 1. Two calls on one leader in one term
 	// never return the same index. The term is that of the new entry, so it must be
-	// read in the same critical section that appends the entry.
+	// read in the same critical section that appends the entry. That term must already
+	// be saved; see GetState.
 	Start(command any) (index, term int, isLeader bool)
 
 	// GetState returns the replica's current term and whether it believes that it
@@ -26,8 +27,8 @@ type Raft interface {
 	// the same moment, so read them in one critical section.
 	//
 	// If a replica saves its state later than it changes it, GetState must return
-	// the saved term. The replica also must not deliver an entry that was committed
-	// in a later term before that term is saved.
+	// the saved term. The replica also must not accept a command in a term, or deliver
+	// an entry that was committed in it, before that term is saved.
 	GetState() (term int, isLeader bool)
 
 	// Kill tells the replica to stop, and returns without waiting for that. It is
