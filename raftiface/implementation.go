@@ -119,7 +119,7 @@ type Features struct {
 	// Shutdown: the Raft is a [Shutdowner]. Random runs then stop replicas cleanly, too.
 	Shutdown bool
 	// SaveErrors: the Raft saves with [FalliblePersister.TrySave], and keeps running after
-	// an error. Random runs then make individual saves fail.
+	// an error. The suites then make individual saves fail.
 	SaveErrors bool
 }
 

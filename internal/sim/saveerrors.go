@@ -33,6 +33,12 @@ func (s *Sim) FailSave(node, k int) {
 	})
 }
 
+// CancelFailSave cancels the failure of [Sim.FailSave], if it is still pending.
+func (s *Sim) CancelFailSave(node int) {
+	s.Step()
+	s.nodes[node].storage.setSaveError(nil)
+}
+
 // FailedSaves returns how many saves of a node have failed so far.
 func (s *Sim) FailedSaves(node int) int { return int(s.nodes[node].failedSaves.Load()) }
 

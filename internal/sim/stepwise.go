@@ -5,12 +5,19 @@ import (
 
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 // A MessageClass selects messages by their content.
 type MessageClass struct {
 	Name     string                    // a plural for the trace, such as "vote requests"
 	Contains func(*trace.Message) bool // runs under the network's lock
+}
+
+// ClassOf returns the class of the readable messages of a kind.
+func ClassOf(name string, kind raftiface.MessageKind) MessageClass {
+	contains := func(m *trace.Message) bool { return m.Raft != nil && m.Raft.Kind == kind }
+	return MessageClass{Name: name, Contains: contains}
 }
 
 // HoldAll holds back all messages between nodes until [Sim.Unblock], so that a scenario can deliver them step by step.

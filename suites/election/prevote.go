@@ -27,15 +27,11 @@ var (
 		Name:     "pre-vote messages",
 		Contains: func(m *trace.Message) bool { return !fields.IsInPaper(kindOf(m)) },
 	}
-	voteRequests  = classOf("vote requests", raftiface.MessageRequestVote)
-	voteReplies   = classOf("vote replies", raftiface.MessageRequestVoteReply)
-	appends       = classOf("AppendEntries requests", raftiface.MessageAppendEntries)
-	appendReplies = classOf("AppendEntries replies", raftiface.MessageAppendEntriesReply)
+	voteRequests  = sim.ClassOf("vote requests", raftiface.MessageRequestVote)
+	voteReplies   = sim.ClassOf("vote replies", raftiface.MessageRequestVoteReply)
+	appends       = sim.ClassOf("AppendEntries requests", raftiface.MessageAppendEntries)
+	appendReplies = sim.ClassOf("AppendEntries replies", raftiface.MessageAppendEntriesReply)
 )
-
-func classOf(name string, kind raftiface.MessageKind) sim.MessageClass {
-	return sim.MessageClass{Name: name, Contains: func(m *trace.Message) bool { return kindOf(m) == kind }}
-}
 
 func kindOf(m *trace.Message) raftiface.MessageKind {
 	if m.Raft == nil {
@@ -165,12 +161,12 @@ func stageRivalAfterRestart(c *cluster.Cluster, t *voteTracker, stop voterStop, 
 
 // stageVoteInKnownTerm lets a voter learn a candidate's term from a refused pre-vote, so that its vote is the only
 // change to persist. Then the voter restarts, and receives a rival's request.
-func stageVoteInKnownTerm(c *cluster.Cluster, t *voteTracker, delay requestDelay) {
+func stageVoteInKnownTerm(c *cluster.Cluster, t *voteTracker, delay requestDelay, save saveOutcome) {
 	voter, first, rival := holdWithoutLeader(c, t)
 	nominate(c, t, []int{first, rival}, voter)
 	nominate(c, t, []int{voter}, first)
 
-	deliver(c, voteRequests, first, voter)
+	save.deliver(c, voteRequests, first, voter)
 	c.Reboot(voter)
 	delay.wait(c, t, voter)
 	collectVote(c, rival, voter)

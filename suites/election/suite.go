@@ -52,8 +52,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "VoteSurvivesCrash",
-			Claim: "A replica that votes, " +
-				"crashes and restarts does not vote for another candidate in the same term.",
+			Claim: "A replica that votes, crashes and restarts does not vote for another candidate in the same " +
+				"term. If the Raft declares SaveErrors, a vote that has counted also survives a failed save.",
 			Paper:    "§5.2, Figure 2",
 			Replicas: 3,
 			Run:      voteSurvivesCrash,

@@ -80,7 +80,7 @@ func stageRivalLongAfterRestart(c *cluster.Cluster) {
 
 // stageVoteAfterRefusal lets a voter learn a term from a candidate that it refuses. Its vote for a second candidate is
 // then the only change to persist. The voter is the old leader, because that has no election timer.
-func stageVoteAfterRefusal(c *cluster.Cluster) {
+func stageVoteAfterRefusal(c *cluster.Cluster, save saveOutcome) {
 	voter := c.CheckOneLeader()
 	term := c.Term(voter) + 1
 	behind, upToDate := c.NextAfter(voter, 1), c.NextAfter(voter, 2)
@@ -92,6 +92,6 @@ func stageVoteAfterRefusal(c *cluster.Cluster) {
 
 	awaitTerm(c, term, behind, upToDate)
 	deliver(c, requestsOfTerm(term), behind, voter)
-	deliver(c, requestsOfTerm(term), upToDate, voter)
+	save.deliver(c, requestsOfTerm(term), upToDate, voter)
 	endRound(c)
 }

@@ -65,13 +65,16 @@ func voteSurvivesCrash(c *cluster.Cluster) {
 			}
 		}
 		for _, delay := range []requestDelay{atOnce, muchLater} {
-			stage(c, func() { stageVoteInKnownTerm(c, votes, delay) })
+			stage(c, func() { stageVoteInKnownTerm(c, votes, delay, saveSucceeds) })
 			stage(c, func() { stageNominatedWinnerRestarts(c, votes, delay) })
 		}
 	} else {
-		stage(c, func() { stageVoteAfterRefusal(c) })
+		stage(c, func() { stageVoteAfterRefusal(c, saveSucceeds) })
 		stage(c, func() { stageWinnerRestarts(c) })
 		stage(c, func() { stageRivalLongAfterRestart(c) })
+	}
+	if c.Features().SaveErrors {
+		stageSaveErrors(c, votes)
 	}
 	c.Require(votes.hasReached(rivalAfterRestart, seemsReached),
 		"no restarted voter received another candidate's request for the term of its vote")
