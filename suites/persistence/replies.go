@@ -12,6 +12,13 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
+var (
+	voteRequests  = sim.ClassOf("vote requests", raftiface.MessageRequestVote)
+	appends       = sim.ClassOf("AppendEntries requests", raftiface.MessageAppendEntries)
+	appendReplies = sim.ClassOf("AppendEntries replies", raftiface.MessageAppendEntriesReply)
+	snapshots     = sim.ClassOf("snapshots", raftiface.MessageInstallSnapshot)
+)
+
 // A replyCrasher restarts replicas shortly after their first reply in a term. Figure 2 requires the term to be saved
 // before any reply, even one that refuses, so the replica must come back in that term. Term Monotonicity checks that.
 type replyCrasher struct {
@@ -196,45 +203,10 @@ func overtakeCandidate(c *cluster.Cluster, slowSave time.Duration) (reached bool
 	return campaigned && crasher.hasCrashedAny()
 }
 
-// staleLeaderRepeats is how often a follower gets a stale request during a save.
-const staleLeaderRepeats = 3
-
-// refuseStaleLeader lets a follower receive AppendEntries of an old term while it is saving a new one, which needs
-// UnlockedSaves. If it refuses that request, its reply carries the new term, and so must wait for the save.
-//
-// It reports whether both leaders' requests were delivered, and the follower crashed after a reply in the new term.
-func refuseStaleLeader(c *cluster.Cluster, slowSave time.Duration) (reached bool) {
-	follower := c.NextAfter(c.CheckOneLeader(), 1)
-	c.Crash(follower)
-	older, newer, _ := holdTwoTerms(c, follower, twoTermRound{})
-
-	c.Restart(follower)
-	c.Sleep(c.Heartbeat() / 2) // It might not serve requests immediately.
-	c.DeferSaves(follower, slowSave)
-	crasher := newReplyCrasher(c, slowSave, follower)
-	deliveredNewer := deliverAppends(c, follower, newer)
-	deliveredOlder := deliverAppends(c, follower, older)
-	crasher.run(2*c.Heartbeat() + slowSave)
-
-	c.Unblock(sim.Lose)
-	healDisks(c, slowSave)
-	return older < newer && deliveredNewer && deliveredOlder && slices.Contains(crasher.crashed[follower], newer)
-}
-
-// deliverAppends delivers the AppendEntries requests of one term that are held for a follower, and reports whether
-// there were any.
-func deliverAppends(c *cluster.Cluster, follower, term int) (delivered bool) {
-	appends := sim.MessageClass{
-		Name: fmt.Sprint("AppendEntries requests of term ", term),
-		Contains: func(m *trace.Message) bool {
-			matches := hasKind(m, raftiface.MessageAppendEntries) && m.Raft.Term == term
-			delivered = delivered || matches
-			return matches
-		},
+// deliverFromPeers delivers the messages of a class that are held for a replica, and waits until they have arrived.
+func deliverFromPeers(c *cluster.Cluster, class sim.MessageClass, replica int) {
+	for _, sender := range c.Others(replica) {
+		c.DeliverHeld(class, sender, replica)
 	}
-	for _, sender := range c.Others(follower) {
-		c.DeliverHeld(appends, sender, follower)
-	}
-	c.Sleep(time.Millisecond) // They arrive before the next delivery.
-	return delivered
+	c.Sleep(time.Millisecond)
 }

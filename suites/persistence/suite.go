@@ -56,8 +56,10 @@ var Suite = scenario.Suite{
 		{
 			Name: "SlowElections",
 			Claim: "Terms and votes stay correct while leaders change often and every save takes as long as " +
-				"an election, when a replica crashes right after a reply, and when a restarted follower learns " +
-				"of two terms at once.",
+				"an election. A replica remembers the term of its replies after a crash, even if it was a " +
+				"candidate, learned of two terms at once, or got a stale request during a save. If the Raft " +
+				"declares SaveErrors and the save of a term fails, a replica accepts no request in that term " +
+				"until it has saved it.",
 			Paper:    "§5.1, §5.2",
 			Replicas: 3,
 			Run:      slowElections,

@@ -13,7 +13,8 @@ import (
 
 // slowElections changes leaders often while every save takes about as long as an election. It then adds crashes
 // right after replies. Random partitions rarely make a replica save two terms at the same time, learn a term from
-// AppendEntries, or get a stale request during a save, so the remaining phases aim at those states.
+// AppendEntries, or get a stale request during a save, so the next phases aim at those states. In the last one, the
+// save of a term fails.
 func slowElections(c *cluster.Cluster) {
 	c.Commit(c.Size())
 	slowSave := c.Scaled(5 * c.Heartbeat())
@@ -49,8 +50,13 @@ func slowElections(c *cluster.Cluster) {
 	}
 	missedStaleRequest := false
 	if c.HasUnlockedSaves() {
-		refuse := func(int) bool { return refuseStaleLeader(c, slowSave) }
-		missedStaleRequest = !playRounds(c, staleLeaderRepeats, refuse)
+		missedStaleRequest = !refuseStaleRequests(c, slowSave)
+	}
+	if c.Features().SaveErrors {
+		for _, round := range failedTermRounds {
+			c.CommitWithin(sim.SettleTimeout+c.Timeout(), c.Size())
+			failTermSave(c, round)
+		}
 	}
 
 	c.Require(receivedTwoTerms, "no restarted follower received the requests of two newer terms at once")
