@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/bubble"
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/gotest"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/testenv"
 	"github.com/raftcheck/raftcheck/raft"
@@ -74,4 +75,17 @@ func TestEverySaveWithSlowSnapshots(t *testing.T) {
 		Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
 	}, 4, stepsOf(t, snapshot.Suite, "EverySave"))
 	require.Nil(t, result.Failure, "%v", result.Failure)
+}
+
+// A Raft may keep so many trailing entries that committing all of them would exceed the time limit of a run.
+func TestManyTrailingEntries(t *testing.T) {
+	testenv.Slow(t, "it commits thousands of commands")
+
+	impl := raft.Full()
+	impl.TrailingEntries = 10240 // the default of hashicorp/raft
+	sc, err := snapshot.Suite.Find("VoteBeforeInstall", "")
+	require.NoError(t, err)
+
+	_, result := gotest.RunSeed(t, impl, snapshot.Suite.Name, sc, 1)
+	require.Nil(t, result.Failure)
 }

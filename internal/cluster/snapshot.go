@@ -112,6 +112,13 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 	}
 }
 
+// maxTrailingToMiss keeps a scenario within its time limits. A production setting can be ten thousand entries.
+const maxTrailingToMiss = 100
+
+// TrailingEntriesToMiss returns how many more commands a scenario should commit so that a follower needs a snapshot
+// despite [Cluster.TrailingEntries]. The result is limited, so a Raft that keeps many entries may still send none.
+func (c *Cluster) TrailingEntriesToMiss() int { return min(c.TrailingEntries(), maxTrailingToMiss) }
+
 // SnapshotEvery makes the service of a replica take a snapshot after every n indexes from now on, or never if n is 0.
 // The implementation must declare Snapshots.
 func (c *Cluster) SnapshotEvery(replica, n int) {

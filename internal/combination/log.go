@@ -11,8 +11,6 @@ const (
 	burst = 6
 	// longTail is more entries than the new leader appends in a round, apart from trailing entries.
 	longTail = 14
-	// maxTrailing limits the commands that push the victim's next entry out of a log that keeps trailing entries.
-	maxTrailing = 100
 )
 
 // shapeLog makes the victim and the bystander absent, and lets the others go on until the victim's log has the wanted
@@ -149,7 +147,7 @@ func (r *round) trailingEntries() int {
 	if r.want.CatchUp != BySnapshot {
 		return 0
 	}
-	return min(r.c.TrailingEntries(), maxTrailing)
+	return r.c.TrailingEntriesToMiss()
 }
 
 // mayCompact reports whether replicas take snapshots that no factor asks for. They do in a third of the runs.

@@ -76,8 +76,8 @@ func holdStaleVote(c *cluster.Cluster, follower int) (older, newer int) {
 	return older, newer
 }
 
-// missedEntries is how far a follower falls behind, beyond the trailing entries that the Raft declares. It leaves room
-// for a leader that keeps some entries before its snapshot without declaring them.
+// missedEntries is how far a follower falls behind, beyond [cluster.Cluster.TrailingEntriesToMiss]. It leaves room for
+// a leader that keeps some entries before its snapshot without declaring them.
 const missedEntries = 20
 
 // holdStaleSnapshot lets the others commit and compact entries without the follower. The follower then runs for a
@@ -87,7 +87,7 @@ func holdStaleSnapshot(c *cluster.Cluster, follower int) (older, newer int) {
 	for _, i := range others {
 		c.SnapshotEvery(i, 1)
 	}
-	for range missedEntries + c.TrailingEntries() {
+	for range missedEntries + c.TrailingEntriesToMiss() {
 		c.Commit(len(others))
 	}
 	for _, i := range others {

@@ -136,7 +136,7 @@ func stageOldInstallReply(c *cluster.Cluster) (reached bool) {
 // the last command.
 func leaveBehind(c *cluster.Cluster, replica int) (index int) {
 	c.Crash(replica)
-	for range 2*interval + c.TrailingEntries() {
+	for range 2*interval + c.TrailingEntriesToMiss() {
 		index = c.Commit(c.Size() - 1)
 	}
 	return index
