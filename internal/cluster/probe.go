@@ -159,6 +159,27 @@ func (c *Cluster) recoverFromFaults(absent []int, guarantees []sim.Guarantee) {
 // recoverAll reconnects and restarts all replicas, and waits until all members have applied a new command.
 func (c *Cluster) recoverAll(mode recoveryMode) { c.recoverWithout(nil, mode) }
 
+// recoverWithoutSnapshots is recoverAll while the services take no snapshots. Unless the Raft compacts its log on its
+// own, followers can then get the new command only as an entry.
+func (c *Cluster) recoverWithoutSnapshots() {
+	c.Step()
+	intervals := make([]int64, c.Size())
+	for i := range intervals {
+		intervals[i] = c.snapshotEvery[i].Swap(0)
+	}
+	if slices.Max(intervals) > 0 {
+		c.Note("the services take no snapshots until the cluster has recovered")
+		c.Step()
+	}
+
+	c.recoverAll(commitOnly)
+
+	c.Step()
+	for i, n := range intervals {
+		c.snapshotEvery[i].Store(n)
+	}
+}
+
 // keepReading reads at the leader several times in each heartbeat interval, until stop is called.
 func (c *Cluster) keepReading() (stop func()) {
 	if c.reader == nil {

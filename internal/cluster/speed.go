@@ -58,12 +58,16 @@ func (c *Cluster) probeHandover() {
 		c.Shutdown(leader)
 		c.CheckLeaderAfter(term)
 		d := c.LeaderlessTime()
-		c.recoverAll(commitOnly)
 		c.CountGuarantee(Handover)
 		if d <= limit {
+			c.recoverAll(commitOnly)
 			return
 		}
 		took = append(took, d.Round(time.Millisecond))
+
+		// A follower that rejects all entries can keep up through frequent snapshots, but a handover to it is slow.
+		// Without new snapshots it falls behind, so the run reports the failure of replication instead.
+		c.recoverWithoutSnapshots()
 	}
 
 	c.WarnSlow([]string{
