@@ -149,21 +149,25 @@ func (c *Checker) addLeadership(invalid *InvalidMessage, s sentMessage) {
 	}
 }
 
+// appliedAtElection returns the index of the oldest configuration that a candidate may have used in a term, or 0 if it
+// is not known.
+func (r *replica) appliedAtElection(term int) int {
+	if r.lastElection.term != term {
+		return 0
+	}
+	return r.lastElection.applied
+}
+
 // missingVotes describes the votes that a replica has received in a term if they are not a quorum, or else returns "".
 func (m *model) missingVotes(replica, term int) string {
 	r := m.replicas[replica]
 	voters := slices.Clone(r.votesFor[term])
-	hasWithdrawn := r.votes[term].instead != nil // Its vote belongs to another candidate.
-	if !slices.Contains(voters, replica) && !hasWithdrawn {
+	hasVotedForAnother := r.votes[term].instead != nil
+	if !slices.Contains(voters, replica) && !hasVotedForAnother {
 		voters = append(voters, replica)
 	}
 
-	applied := 0
-	if r.lastElection.term == term {
-		applied = r.lastElection.applied
-	}
-
-	configurations := m.members.possibleInElection(term, applied)
+	configurations := m.members.possibleInElection(term, r.appliedAtElection(term))
 	hasVoted := func(voter int) bool { return slices.Contains(voters, voter) }
 	if isQuorumOfAny(configurations, hasVoted) {
 		return ""

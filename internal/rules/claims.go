@@ -44,7 +44,18 @@ type ballot struct{ term, candidate int }
 type vote struct {
 	candidate int
 	event     *trace.Event
-	instead   *vote // the first vote for another candidate after this one, or nil; see [model.mayHaveWithdrawn]
+	// instead is the first vote for another candidate after this one, or nil. One of the two may be the request of a
+	// candidate that has not used its own vote; see [model.mayHaveWithdrawn] and [model.mayHaveKeptVote].
+	instead    *vote
+	byNonVoter bool // the replica was possibly not a voter at the time
+}
+
+// effective returns the vote that binds a replica: a candidate that has voted for another is bound by that vote.
+func (v vote) effective(replica int) vote {
+	if v.candidate == replica && v.instead != nil {
+		return *v.instead
+	}
+	return v
 }
 
 // hasVotedSince reports whether a replica has sent a vote at a time or later.
@@ -105,7 +116,7 @@ func (m *model) recordSent(s sentMessage) {
 // recordVote records the ballot in a message.
 func (m *model) recordVote(s sentMessage, b ballot) {
 	r := m.replicas[s.from]
-	latest := vote{candidate: b.candidate, event: s.event}
+	latest := vote{candidate: b.candidate, event: s.event, byNonVoter: m.mayBeNonVoter(s)}
 	given, voted := r.votes[b.term]
 	switch {
 	case !voted || m.votedForLoser(s.from, b.term):
@@ -254,7 +265,7 @@ func (s sentMessage) ballot() (b ballot, votes bool) {
 func (m *model) votedForLoser(replica, term int) bool {
 	r := m.replicas[replica]
 	l := m.leaders[term]
-	return l != nil && r.leaderTerm == term && r.votes[term].candidate != l.replica
+	return l != nil && r.leaderTerm == term && r.votes[term].effective(replica).candidate != l.replica
 }
 
 // recordLeaderLog records the log of a leader. Heartbeats do not count, because in some implementations

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -136,8 +137,33 @@ func (m *model) mayHaveWithdrawn(s sentMessage, term int) bool {
 	return !hasWon && r.hasFailedSave(r.votes[term].event.At-maxVoteRequestDelay, s.event.At)
 }
 
-// checkOneVote checks One Vote: a replica votes for at most one candidate per term, where requesting votes counts as
-// voting for itself. That holds because votedFor is persistent and is reset only by a later term (§5.2).
+// mayBeNonVoter reports whether the sender of a vote or a vote request may be using a configuration in which it is not
+// a voter.
+func (m *model) mayBeNonVoter(s sentMessage) bool {
+	last := m.replicas[s.from].acknowledged.entry
+	if s.Kind == raftiface.MessageRequestVote {
+		last = s.Last
+	}
+	possible := m.members.possibleInLog(m.appliedBy(s.from, last))
+	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return !members.Votes(s.from) })
+}
+
+// mayHaveKeptVote reports whether a candidate may not have used its own vote in a term, because it was not a voter
+// (thesis, §4.2.2). It is then free to vote for one other replica, unless it has won without enough other votes.
+func (m *model) mayHaveKeptVote(candidate, term int) bool {
+	r := m.replicas[candidate]
+	if !r.votes[term].byNonVoter {
+		return false
+	}
+
+	l := m.leaders[term]
+	hasWon := l != nil && l.replica == candidate
+	hasVoted := func(voter int) bool { return voter != candidate && slices.Contains(r.votesFor[term], voter) }
+	return !hasWon || isQuorumOfAny(m.members.possibleInLog(r.appliedAtElection(term)), hasVoted)
+}
+
+// checkOneVote checks One Vote: a replica votes for at most one candidate per term, and a voter that requests votes has
+// voted for itself. That holds because votedFor is persistent and is reset only by a later term (§5.2).
 //
 // A vote that can no longer elect anyone may safely be forgotten; see [model.votedForLoser] and [model.recordCrash].
 func checkOneVote(m *model, s sentMessage) *InvalidMessage {
@@ -149,18 +175,20 @@ func checkOneVote(m *model, s sentMessage) *InvalidMessage {
 
 	// Events of one instant have no order, so the vote for the winner may have come after the lost one.
 	l := m.leaders[b.term]
-	votedForWinner := l != nil && l.replica == given.candidate && m.replicas[s.from].leaderTerm == b.term
-	if votedForWinner && given.event.At == s.event.At {
+	binding := given.effective(s.from)
+	votedForWinner := l != nil && l.replica == binding.candidate && m.replicas[s.from].leaderTerm == b.term
+	if votedForWinner && binding.event.At == s.event.At {
 		return nil
 	}
-	if given.candidate == s.from && m.mayHaveWithdrawn(s, b.term) {
+	if given.candidate == s.from && (m.mayHaveWithdrawn(s, b.term) || m.mayHaveKeptVote(s.from, b.term)) {
 		if given.instead == nil || given.instead.candidate == b.candidate {
 			return nil
 		}
 		given = *given.instead
 	}
-	// The vote can also overtake the requests of the election from which the replica has withdrawn.
-	if b.candidate == s.from && m.replicas[s.from].hasFailedSave(s.event.At-maxVoteRequestDelay, given.event.At) {
+	// The vote can also overtake the requests of a candidate that has withdrawn or is not a voter.
+	hasFailedSave := m.replicas[s.from].hasFailedSave(s.event.At-maxVoteRequestDelay, given.event.At)
+	if b.candidate == s.from && (given.byNonVoter || hasFailedSave) {
 		return nil
 	}
 

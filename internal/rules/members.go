@@ -16,6 +16,9 @@ import (
 type configurations struct {
 	applied []configuration // by any replica, by rising index; the first is that of the start
 	changes []change        // that were requested and may still be applied
+	// superseded are the changes that were dropped from changes, each with the index of the configuration that ended
+	// it. A replica that has not applied that index may still have the change in its log.
+	superseded []configuration
 	// areDecoded means that the configurations come from the entries in messages (wire.go). Then a committed one counts
 	// as applied.
 	areDecoded bool
@@ -121,10 +124,24 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 		first++
 	}
 
-	c.changes = c.changes[max(0, first):]
+	first = max(0, first)
+	for _, old := range c.changes[:first] {
+		c.supersede(old, index)
+	}
+	c.changes = c.changes[first:]
 	for i := range c.changes {
 		c.changes[i].isUnderWay = true
 		c.changes[i].lostBy = Entry{}
+	}
+}
+
+// supersede records that only replicas which have not applied an index may still use a change.
+func (c *configurations) supersede(old change, index int) {
+	isKnown := slices.ContainsFunc(c.superseded, func(known configuration) bool {
+		return known.index == index && known.members.Equal(old.to)
+	})
+	if !old.refused && !isKnown {
+		c.superseded = append(c.superseded, configuration{index: index, members: old.to})
 	}
 }
 
@@ -174,6 +191,18 @@ func (c *configurations) possibleFrom(index int) (all []raftiface.Membership) {
 		all = append(all, change.to)
 	}
 	return append(all, c.unsent()...)
+}
+
+// possibleInLog is possibleFrom for a replica that need not be able to win an election. It adds the superseded changes,
+// and leaves out the refused ones.
+func (c *configurations) possibleInLog(index int) []raftiface.Membership {
+	all := c.without(func(c change) bool { return c.refused }).possibleFrom(index)
+	for _, old := range c.superseded {
+		if index < old.index {
+			all = append(all, old.members)
+		}
+	}
+	return all
 }
 
 // Members returns the latest configuration that any replica has applied.

@@ -288,3 +288,78 @@ func TestRestartForgetsConfigurationAppliedAtTheCrash(t *testing.T) {
 	s.request(0, 1, appendEntries(2, entry(1, 1), 0), yes(2))
 	s.requireInvalid(t, "", raftiface.AllVoters(5))
 }
+
+// TestVotesOfNonVoters has replica 1 request votes in term 2, and vote for others in that term.
+func TestVotesOfNonVoters(t *testing.T) {
+	others := voters(0, 2, 3, 4)
+	askToRemove := func(s *script) { s.change(0, others) }
+	remove := func(s *script) {
+		askToRemove(s)
+		s.configure(2, others, 0, 1)
+	}
+	addAgain := func(s *script) {
+		s.change(0, raftiface.AllVoters(5))
+		s.configure(3, raftiface.AllVoters(5), 0, 1)
+	}
+	removeAnother := func(s *script) { s.change(0, voters(0, 1, 2, 3)) }
+	refuse := func(s *script) { s.refuse(0) }
+	supersede := func(replicas ...int) func(*script) {
+		return func(s *script) {
+			removeAnother(s)
+			s.configure(2, voters(0, 1, 2, 3), replicas...)
+		}
+	}
+	restart := func(s *script) { s.restart(1) }
+	follow := func(s *script) {
+		s.elect(3, 2, entry(1, 1), 2, 4)
+		s.request(3, 1, bareHeartbeat(2), yes(2))
+	}
+	campaign := func(s *script) { s.request(1, 2, requestVote(2, entry(1, 1)), nil) }
+	voteFor := func(candidate int) func(*script) {
+		return func(s *script) { s.elect(candidate, 2, entry(1, 1), 1) }
+	}
+	winWith := func(electors ...int) func(*script) {
+		return func(s *script) {
+			s.elect(1, 2, entry(1, 1), electors...)
+			s.request(1, 2, bareHeartbeat(2), yes(2))
+		}
+	}
+
+	type steps = []func(*script)
+	for _, c := range []struct {
+		name  string
+		rule  Property // "" if all messages are valid
+		steps steps
+	}{
+		{"a removed candidate votes for another", "", steps{remove, campaign, voteFor(3), voteFor(3)}},
+		{"its removal may be in its log", "", steps{askToRemove, campaign, voteFor(3)}},
+		{"its vote overtakes its requests", "", steps{remove, voteFor(3), campaign}},
+		{"it wins without its own vote", "", steps{askToRemove, campaign, voteFor(3), winWith(0, 2, 4)}},
+		{"it counts its own vote, too", ElectionQuorum, steps{askToRemove, campaign, voteFor(3), winWith(2, 4)}},
+		{"it votes for two others", OneVote, steps{remove, campaign, voteFor(3), voteFor(0)}},
+		{"it restarts between two votes", OneVote, steps{remove, campaign, voteFor(3), restart, voteFor(0)}},
+		{"it follows the winner between two votes", OneVote, steps{remove, campaign, voteFor(3), follow, voteFor(0)}},
+		{"it votes after it has won without its own vote", "", steps{askToRemove, winWith(0, 2, 4), voteFor(3)}},
+		{"it votes after it has needed its own vote", OneVote, steps{askToRemove, winWith(2, 4), voteFor(3)}},
+		{"it has missed the change after its lost removal", "", steps{askToRemove, supersede(0), campaign, voteFor(3)}},
+		{"it has applied that change", OneVote, steps{askToRemove, supersede(0, 1), campaign, voteFor(3)}},
+		{"its removal was refused", OneVote, steps{askToRemove, refuse, campaign, voteFor(3)}},
+		{"a removed follower votes twice", OneVote, steps{remove, voteFor(3), voteFor(0)}},
+		{"it is a voter again", OneVote, steps{remove, addAgain, campaign, voteFor(3)}},
+		{"it was a voter when it requested votes", OneVote, steps{campaign, askToRemove, voteFor(3)}},
+		{"another replica is being removed", OneVote, steps{removeAnother, campaign, voteFor(3)}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := elected()
+			for _, step := range c.steps {
+				step(s)
+			}
+
+			checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+			for _, e := range s.events {
+				checker.Check(e)
+			}
+			requireRule(t, c.rule, checker)
+		})
+	}
+}

@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -241,10 +240,17 @@ func (m *model) recordCrash(number int, at time.Duration) {
 	r.requestTerm = 0
 	r.openPreVotes = nil
 
-	maps.DeleteFunc(r.votes, func(term int, given vote) bool {
+	for term, given := range r.votes {
 		l := m.leaders[term]
-		return given.candidate == number && (l == nil || l.replica != number)
-	})
+		switch {
+		case given.candidate != number || l != nil && l.replica == number:
+			// The vote has counted, or another replica may still count it.
+		case given.instead != nil:
+			r.votes[term] = *given.instead
+		default:
+			delete(r.votes, term)
+		}
+	}
 }
 
 // isMoreUpToDate reports whether a log that ends with a is more up-to-date than one that ends with b

@@ -106,6 +106,12 @@ func (m *model) commitConfigurations(s sentMessage) {
 	}
 
 	outdated := m.appliedAt(s.from, c.latest().index)
+	for _, old := range c.changes {
+		isLost := !old.to.Equal(c.at(old.entry.Index)) // A leader also resends committed entries.
+		if isLost && old.entry.Index < outdated {
+			c.supersede(old, outdated)
+		}
+	}
 	c.changes = slices.DeleteFunc(c.changes, func(old change) bool {
 		return isCommitted(old.entry) || old.entry.Index < outdated
 	})

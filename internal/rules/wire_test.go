@@ -114,6 +114,23 @@ func TestLeaderOfAProgramMayUseARemovalBeforeItSendsIt(t *testing.T) {
 	requireRule(t, "", s.checkDecoded(voters(0), trace.Decoded{}))
 }
 
+// TestServerThatHasJoinedHasOneVote lets a candidate vote for server 0. Server 1 is a voter in the last two
+// configurations of its log, whereas server 2 may still use the one before it joined.
+func TestServerThatHasJoinedHasOneVote(t *testing.T) {
+	for candidate, want := range map[int]Property{1: OneVote, 2: ""} {
+		s := grown(3)
+		s.request(candidate, 0, requestVote(2, entry(3, 1)), nil)
+		s.elect(0, 2, entry(3, 1), candidate)
+		requireRule(t, want, s.checkDecoded(voters(0), trace.Decoded{}))
+	}
+}
+
+func TestResentConfigurationIsNotLost(t *testing.T) {
+	s := grown(3)
+	s.request(0, 2, configuring(1, 3, 0), yes(1))
+	require.Empty(t, s.checkDecoded(voters(0), trace.Decoded{}).models[0].members.superseded)
+}
+
 // TestRulesThatBytesCannotShow runs each script as calls, which break the rule, and as bytes, which do not.
 func TestRulesThatBytesCannotShow(t *testing.T) {
 	for _, c := range []struct {
