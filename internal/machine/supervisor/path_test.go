@@ -45,6 +45,16 @@ func TestGenericPath(t *testing.T) {
 	}
 }
 
+// TestTablesOfOptionalProtocols does not depend on the protocols that the host's kernel has.
+func TestTablesOfOptionalProtocols(t *testing.T) {
+	for _, table := range []string{"udplite", "udplite6", "ax25", "sctp/eps", "if_inet6", "snmp6", "sockstat6"} {
+		require.Regexp(t, optionalProcPattern, "/proc/net/"+table)
+	}
+	for _, table := range []string{"dev", "route", "snmp", "netstat"} {
+		require.NotRegexp(t, optionalProcPattern, "/proc/net/"+table)
+	}
+}
+
 func TestMentionedScratchEntries(t *testing.T) {
 	config := Config{
 		Home: "/tmp/my test/dir",

@@ -78,7 +78,9 @@ var (
 	// optionalProcPattern matches the files that a kernel only has if it was configured with some feature. Programs
 	// expect that they may be missing, so that is not reported.
 	optionalProcPattern = regexp.MustCompile(`^/proc/(cgroups|locks|pressure|swaps|tty|` +
-		`net/(if_inet6|ipv6_route|packet|sctp|sockstat6)|sys/(crypto|net/ipv6|net/mptcp|vm/nr_hugepages)|` +
+		`net/(\w+6|ipv6_route)|` + // IPv6
+		`net/(appletalk|atalk|ax25|ipx|nr|packet|rose|sctp|udplite|x25)|` + // other protocols that lsof or netstat list
+		`sys/(crypto|net/ipv6|net/mptcp|vm/nr_hugepages)|` +
 		`self/(attr|cgroup|coredump_filter|cpuset|io|loginuid|numa_maps|schedstat|smaps|smaps_rollup|wchan))(/|$)`)
 )
 
