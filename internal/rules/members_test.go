@@ -325,7 +325,6 @@ func TestVotesOfNonVoters(t *testing.T) {
 		}
 	}
 
-	type steps = []func(*script)
 	for _, c := range []struct {
 		name  string
 		rule  Property // "" if all messages are valid
@@ -350,16 +349,7 @@ func TestVotesOfNonVoters(t *testing.T) {
 		{"another replica is being removed", OneVote, steps{removeAnother, campaign, voteFor(3)}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := elected()
-			for _, step := range c.steps {
-				step(s)
-			}
-
-			checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
-			for _, e := range s.events {
-				checker.Check(e)
-			}
-			requireRule(t, c.rule, checker)
+			elected().then(c.steps).requireInvalid(t, c.rule, raftiface.AllVoters(5))
 		})
 	}
 }

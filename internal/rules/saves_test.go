@@ -30,7 +30,6 @@ func TestRulesAfterFailedSave(t *testing.T) {
 	voteInLaterTerm := func(s *script) { s.elect(3, 5, entry(1, 1), 1) }
 	restart := func(s *script) { s.restart(1) }
 
-	type steps = []func(*script)
 	for _, c := range []struct {
 		name  string
 		rule  Property
@@ -58,10 +57,7 @@ func TestRulesAfterFailedSave(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			failedAt = 0
-			s := elected()
-			for _, step := range c.steps {
-				step(s)
-			}
+			s := elected().then(c.steps)
 
 			checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
 			for _, e := range s.events {

@@ -156,6 +156,17 @@ func elected() *script {
 	return s
 }
 
+// steps are parts of a script, in order.
+type steps = []func(*script)
+
+// then adds the events of the steps.
+func (s *script) then(all steps) *script {
+	for _, step := range all {
+		step(s)
+	}
+	return s
+}
+
 // requireInvalid checks the events. The last one must break the rule. If the rule is "", all must be
 // valid.
 func (s *script) requireInvalid(t *testing.T, rule Property, members raftiface.Membership) {
