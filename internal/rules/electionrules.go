@@ -144,6 +144,10 @@ func (m *model) mayBeNonVoter(s sentMessage) bool {
 	if s.Kind == raftiface.MessageRequestVote {
 		last = s.Last
 	}
+	if m.mayHaveRemovedItself(s.from, last) {
+		return true
+	}
+
 	possible := m.members.possibleInLog(m.appliedBy(s.from, last))
 	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return !members.Votes(s.from) })
 }
@@ -159,7 +163,8 @@ func (m *model) mayHaveKeptVote(candidate, term int) bool {
 	l := m.leaders[term]
 	hasWon := l != nil && l.replica == candidate
 	hasVoted := func(voter int) bool { return voter != candidate && slices.Contains(r.votesFor[term], voter) }
-	return !hasWon || isQuorumOfAny(m.members.possibleInLog(r.appliedAtElection(term)), hasVoted)
+	possible := append(m.members.possibleInLog(r.appliedAtElection(term)), m.members.unsent()...)
+	return !hasWon || isQuorumOfAny(possible, hasVoted)
 }
 
 // checkOneVote checks One Vote: a replica votes for at most one candidate per term, and a voter that requests votes has
@@ -188,7 +193,7 @@ func checkOneVote(m *model, s sentMessage) *InvalidMessage {
 	}
 	// The vote can also overtake the requests of a candidate that has withdrawn or is not a voter.
 	hasFailedSave := m.replicas[s.from].hasFailedSave(s.event.At-maxVoteRequestDelay, given.event.At)
-	if b.candidate == s.from && (given.byNonVoter || hasFailedSave) {
+	if b.candidate == s.from && (hasFailedSave || given.byNonVoter || m.mayHaveRemovedItself(s.from, s.Last)) {
 		return nil
 	}
 

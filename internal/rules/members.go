@@ -180,7 +180,12 @@ func (c *configurations) possibleInElection(term, applied int) []raftiface.Membe
 
 // possibleFrom returns the configurations that a replica may use once it has applied the given index. The latest
 // applied configuration comes first, so the result is never empty.
-func (c *configurations) possibleFrom(index int) (all []raftiface.Membership) {
+func (c *configurations) possibleFrom(index int) []raftiface.Membership {
+	return append(c.observedFrom(index), c.unsent()...)
+}
+
+// observedFrom is possibleFrom without the configurations that no event has shown.
+func (c *configurations) observedFrom(index int) (all []raftiface.Membership) {
 	for _, applied := range slices.Backward(c.applied) {
 		all = append(all, applied.members)
 		if applied.index <= index {
@@ -190,13 +195,13 @@ func (c *configurations) possibleFrom(index int) (all []raftiface.Membership) {
 	for _, change := range c.changes {
 		all = append(all, change.to)
 	}
-	return append(all, c.unsent()...)
+	return all
 }
 
-// possibleInLog is possibleFrom for a replica that need not be able to win an election. It adds the superseded changes,
+// possibleInLog is observedFrom for a replica that need not be able to win an election. It adds the superseded changes,
 // and leaves out the refused ones.
 func (c *configurations) possibleInLog(index int) []raftiface.Membership {
-	all := c.without(func(c change) bool { return c.refused }).possibleFrom(index)
+	all := c.without(func(c change) bool { return c.refused }).observedFrom(index)
 	for _, old := range c.superseded {
 		if index < old.index {
 			all = append(all, old.members)

@@ -138,13 +138,33 @@ func (m *model) appliedAt(leader, commit int) (index int) {
 	return m.appliedBy(leader, Entry{Index: commit, Term: math.MaxInt})
 }
 
+// haveDecodedChange reports whether the messages of a program have shown a committed membership change. Only then can
+// entries that no message has shown be expected to contain another.
+func (c *configurations) haveDecodedChange() bool { return c.areDecoded && len(c.applied) > 1 }
+
 // unsent returns the configurations that a leader may use before any message has shown their entry. Only the removal
 // of a voter from an even number makes a quorum smaller.
 func (c *configurations) unsent() (all []raftiface.Membership) {
-	if latest := c.latest().members; c.areDecoded && len(c.applied) > 1 && len(latest.Voters)%2 == 0 {
+	if latest := c.latest().members; c.haveDecodedChange() && len(latest.Voters)%2 == 0 {
 		for _, voter := range latest.Voters {
 			all = append(all, latest.Without(voter))
 		}
 	}
 	return all
+}
+
+// mayHaveRemovedItself reports whether a server whose log ends with an entry may use a configuration without itself
+// that no message has shown. It must then have created that entry as leader, and no follower has acknowledged it.
+func (m *model) mayHaveRemovedItself(server int, last Entry) bool {
+	if !m.members.haveDecodedChange() || last.Index == 0 {
+		return false
+	}
+
+	l := m.leaders[last.Term]
+	if l == nil { // The leader of that term has sent nothing.
+		return true
+	}
+	acks := m.acks[ackKind{term: last.Term, ownTermOnly: true}]
+	followerHasEntry := func(acked int) bool { return last.Index <= acked && acked < math.MaxInt }
+	return l.replica == server && !slices.ContainsFunc(acks, followerHasEntry)
 }

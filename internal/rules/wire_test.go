@@ -125,6 +125,34 @@ func TestServerThatHasJoinedHasOneVote(t *testing.T) {
 	}
 }
 
+// TestOnlyALeaderCanHaveRemovedItself lets a server request votes in term 3, and vote for server 2 in that term. Server
+// 0 has led term 1, and no message has shown a leader of term 2.
+func TestOnlyALeaderCanHaveRemovedItself(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		size      int
+		candidate int
+		last      Entry
+		rule      Property
+	}{
+		{"a follower", 4, 1, entry(4, 1), OneVote},
+		{"a follower with an entry that was not decoded", 4, 1, entry(5, 1), OneVote},
+		{"a leader whose entries are replicated", 4, 0, entry(4, 1), OneVote},
+		{"a leader of four with an unsent entry", 4, 0, entry(5, 1), ""},
+		{"a leader of five with an unsent entry", 5, 0, entry(6, 1), ""},
+		{"a leader that has sent nothing", 4, 1, entry(5, 2), ""},
+	} {
+		campaign := func(s *script) { s.request(c.candidate, 2, requestVote(3, c.last), nil) }
+		vote := func(s *script) { s.elect(2, 3, c.last, c.candidate) }
+		for order, both := range map[string]steps{"request first": {campaign, vote}, "vote first": {vote, campaign}} {
+			t.Run(c.name+"/"+order, func(t *testing.T) {
+				s := grown(c.size).then(both)
+				requireRule(t, c.rule, s.checkDecoded(voters(0), trace.Decoded{}))
+			})
+		}
+	}
+}
+
 func TestResentConfigurationIsNotLost(t *testing.T) {
 	s := grown(3)
 	s.request(0, 2, configuring(1, 3, 0), yes(1))
