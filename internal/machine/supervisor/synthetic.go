@@ -43,6 +43,7 @@ func fixedFiles() map[string]string {
 		"/proc/mounts":      mounts,
 		"/proc/version":     "Linux\n",
 
+		"/proc/net/icmp": inetTableHeader,
 		"/proc/net/raw":  inetTableHeader,
 		"/proc/net/raw6": inetTableHeader,
 		"/proc/net/tcp6": inetTableHeader,
