@@ -34,7 +34,8 @@ int main() {
 	SHOW(system("ss -Hxlp 2>/dev/null | grep -c \"LISTEN.* socket .*pid=$PPID,\""));
 	SHOW(system("lsof -Pnw -a -p $PPID -i TCP:$TCP | grep -c LISTEN"));
 	int unbound = socket(AF_INET, SOCK_STREAM, 0); // lsof searches all tables for it.
-	SHOW(system("lsof -Pnw -a -p $PPID -d 0-99 | grep -c LISTEN") + close(unbound));
+	SHOW(system("lsof -Pnw -a -p $PPID -d 0-99 | grep -c LISTEN"));
+	close(unbound);
 	SHOW(system("(ps aux; ps -eLf; ss -anp) >everything 2>&1")); // The two runs of a seed must write the same.
 	SHOW(system("pkill -x -P $PPID sleep") + status_of(sleeper));
 	SHOW(system("ps -o comm= -p $SLEEPER || test -r /proc/$SLEEPER/stat"));
