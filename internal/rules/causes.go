@@ -161,9 +161,9 @@ func (r *replica) appliedAtElection(term int) int {
 // missingVotes describes the votes that a replica has received in a term if they are not a quorum, or else returns "".
 func (m *model) missingVotes(replica, term int) string {
 	r := m.replicas[replica]
-	voters := slices.Clone(r.votesFor[term])
+	voters := slices.DeleteFunc(slices.Clone(r.votesFor[term]), func(voter int) bool { return voter == replica })
 	hasVotedForAnother := r.votes[term].instead != nil
-	if !slices.Contains(voters, replica) && !hasVotedForAnother {
+	if !hasVotedForAnother {
 		voters = append(voters, replica)
 	}
 

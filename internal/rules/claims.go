@@ -47,7 +47,7 @@ type vote struct {
 	// instead is the first vote for another candidate after this one, or nil. One of the two may be the request of a
 	// candidate that has not used its own vote; see [model.mayHaveWithdrawn] and [model.mayHaveKeptVote].
 	instead    *vote
-	byNonVoter bool // the replica was possibly not a voter at the time
+	byNonVoter bool // it is the request of a candidate that was possibly not a voter
 }
 
 // effective returns the vote that binds a replica: a candidate that has voted for another is bound by that vote.
@@ -116,7 +116,11 @@ func (m *model) recordSent(s sentMessage) {
 // recordVote records the ballot in a message.
 func (m *model) recordVote(s sentMessage, b ballot) {
 	r := m.replicas[s.from]
-	latest := vote{candidate: b.candidate, event: s.event, byNonVoter: m.mayBeNonVoter(s)}
+	latest := vote{candidate: b.candidate, event: s.event}
+	if s.Kind == raftiface.MessageRequestVote {
+		latest.byNonVoter = m.mayBeNonVoter(s.from, s.Last)
+	}
+
 	given, voted := r.votes[b.term]
 	switch {
 	case !voted || m.votedForLoser(s.from, b.term):

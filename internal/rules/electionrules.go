@@ -137,19 +137,12 @@ func (m *model) mayHaveWithdrawn(s sentMessage, term int) bool {
 	return !hasWon && r.hasFailedSave(r.votes[term].event.At-maxVoteRequestDelay, s.event.At)
 }
 
-// mayBeNonVoter reports whether the sender of a vote or a vote request may be using a configuration in which it is not
-// a voter.
-func (m *model) mayBeNonVoter(s sentMessage) bool {
-	last := m.replicas[s.from].acknowledged.entry
-	if s.Kind == raftiface.MessageRequestVote {
-		last = s.Last
-	}
-	if m.mayHaveRemovedItself(s.from, last) {
-		return true
-	}
-
-	possible := m.members.possibleInLog(m.appliedBy(s.from, last))
-	return slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return !members.Votes(s.from) })
+// mayBeNonVoter reports whether a candidate whose log ends with an entry may not be a voter in the latest configuration
+// of that log (thesis, §4.1). A Raft that uses a configuration only once it is applied has no reason to campaign in an
+// earlier one in which it is not a voter.
+func (m *model) mayBeNonVoter(candidate int, last Entry) bool {
+	lacksCandidate := func(members raftiface.Membership) bool { return !members.Votes(candidate) }
+	return slices.ContainsFunc(m.members.possibleInLog(last), lacksCandidate) || m.mayHaveRemovedItself(candidate, last)
 }
 
 // mayHaveKeptVote reports whether a candidate may not have used its own vote in a term, because it was not a voter
@@ -163,8 +156,7 @@ func (m *model) mayHaveKeptVote(candidate, term int) bool {
 	l := m.leaders[term]
 	hasWon := l != nil && l.replica == candidate
 	hasVoted := func(voter int) bool { return voter != candidate && slices.Contains(r.votesFor[term], voter) }
-	possible := append(m.members.possibleInLog(r.appliedAtElection(term)), m.members.unsent()...)
-	return !hasWon || isQuorumOfAny(possible, hasVoted)
+	return !hasWon || isQuorumOfAny(m.members.possibleInElection(term, r.appliedAtElection(term)), hasVoted)
 }
 
 // checkOneVote checks One Vote: a replica votes for at most one candidate per term, and a voter that requests votes has
@@ -193,7 +185,7 @@ func checkOneVote(m *model, s sentMessage) *InvalidMessage {
 	}
 	// The vote can also overtake the requests of a candidate that has withdrawn or is not a voter.
 	hasFailedSave := m.replicas[s.from].hasFailedSave(s.event.At-maxVoteRequestDelay, given.event.At)
-	if b.candidate == s.from && (hasFailedSave || given.byNonVoter || m.mayHaveRemovedItself(s.from, s.Last)) {
+	if b.candidate == s.from && (hasFailedSave || m.mayBeNonVoter(s.from, s.Last)) {
 		return nil
 	}
 

@@ -16,17 +16,17 @@ import (
 type configurations struct {
 	applied []configuration // by any replica, by rising index; the first is that of the start
 	changes []change        // that were requested and may still be applied
-	// superseded are the changes that were dropped from changes, each with the index of the configuration that ended
-	// it. A replica that has not applied that index may still have the change in its log.
-	superseded []configuration
+	// superseded are the changes that were dropped from changes. A log that has diverged may still contain them.
+	superseded []change
 	// areDecoded means that the configurations come from the entries in messages (wire.go). Then a committed one counts
 	// as applied.
 	areDecoded bool
 }
 
 type configuration struct {
-	index   int
-	term    int // of a decoded entry
+	index int
+	// term is that of a decoded entry, or else the highest term when the configuration was first applied.
+	term    int
 	members raftiface.Membership
 }
 
@@ -39,6 +39,11 @@ type change struct {
 	replica int
 	at      time.Duration
 	entry   Entry // if it was decoded
+
+	// minIndex is the lowest index at which a log can have the configuration.
+	minIndex int
+	// supersededBy is the index of an applied configuration that rules out the change, or 0.
+	supersededBy int
 
 	// isUnderWay means that a configuration was applied since the request, which may be a first step towards it.
 	isUnderWay bool
@@ -55,11 +60,28 @@ func newConfigurations(first raftiface.Membership) configurations {
 	return configurations{applied: []configuration{{members: first}}}
 }
 
-// recordRequest records a requested membership change, whose configuration may be in a log from now on. The joint
+// recordChangeRequest records a requested membership change, whose configuration may be in a log from now on. The joint
 // configuration on the way need not be recorded, because each of its quorums contains a quorum of the old
 // configuration.
-func (c *configurations) recordRequest(e trace.Event) {
-	c.changes = append(c.changes, change{to: *e.Members, replica: e.From, at: e.At})
+func (m *model) recordChangeRequest(e trace.Event) {
+	c := &m.members
+	end := min(m.commit, m.replicas[e.From].lastEntry.entry.Index) // The leader's log is at least that long.
+	requested := change{to: *e.Members, replica: e.From, at: e.At, minIndex: end + 1}
+	isSingleStep := func(from raftiface.Membership) bool { return countChangedVoters(from, requested.to) <= 1 }
+	if !slices.ContainsFunc(c.observedFrom(m.replicas[e.From].configIndex), isSingleStep) {
+		requested.minIndex++ // The joint configuration comes first.
+	}
+	c.changes = append(c.changes, requested)
+}
+
+// countChangedVoters returns how many replicas are voters in only one of two configurations.
+func countChangedVoters(from, to raftiface.Membership) (n int) {
+	for _, voter := range slices.Concat(from.Voters, to.Voters) {
+		if !slices.Contains(from.Voters, voter) || !slices.Contains(to.Voters, voter) {
+			n++
+		}
+	}
+	return n
 }
 
 // recordRefusal records that the last request was refused.
@@ -109,12 +131,13 @@ func withLearners(m, to raftiface.Membership) raftiface.Membership {
 
 // apply records that a configuration was applied. Requests before the accepted one have then failed. Later
 // ones may have been accepted when this one was committed.
-func (c *configurations) apply(index int, members raftiface.Membership) {
+func (c *configurations) apply(next configuration) {
+	index, members := next.index, next.members
 	if index <= c.latest().index {
 		return
 	}
 
-	c.applied = append(c.applied, configuration{index: index, members: members})
+	c.applied = append(c.applied, next)
 	first := slices.IndexFunc(c.changes, func(change change) bool {
 		return !change.refused &&
 			(change.to.Equal(members) || members.Joint() && slices.Equal(change.to.Voters, members.Voters))
@@ -135,13 +158,14 @@ func (c *configurations) apply(index int, members raftiface.Membership) {
 	}
 }
 
-// supersede records that only replicas which have not applied an index may still use a change.
+// supersede records that only logs without the configuration at an index may still contain a change.
 func (c *configurations) supersede(old change, index int) {
-	isKnown := slices.ContainsFunc(c.superseded, func(known configuration) bool {
-		return known.index == index && known.members.Equal(old.to)
+	old.supersededBy = index
+	isKnown := slices.ContainsFunc(c.superseded, func(known change) bool {
+		return known.supersededBy == index && known.minIndex <= old.minIndex && known.to.Equal(old.to)
 	})
 	if !old.refused && !isKnown {
-		c.superseded = append(c.superseded, configuration{index: index, members: old.to})
+		c.superseded = append(c.superseded, old)
 	}
 }
 
@@ -198,13 +222,28 @@ func (c *configurations) observedFrom(index int) (all []raftiface.Membership) {
 	return all
 }
 
-// possibleInLog is observedFrom for a replica that need not be able to win an election. It adds the superseded changes,
-// and leaves out the refused ones.
-func (c *configurations) possibleInLog(index int) []raftiface.Membership {
-	all := c.without(func(c change) bool { return c.refused }).observedFrom(index)
-	for _, old := range c.superseded {
-		if index < old.index {
-			all = append(all, old.members)
+// possibleInLog returns the observed configurations that may be the latest in a log that ends with an entry. If the
+// entry is zero, as it is when it cannot be read, they all may be.
+func (c *configurations) possibleInLog(last Entry) (all []raftiface.Membership) {
+	reaches := func(index int) bool { return index <= last.Index || last == Entry{} }
+
+	contained := 0 // the index of the latest configuration that the log must contain
+	for _, applied := range slices.Backward(c.applied) {
+		if !reaches(applied.index) {
+			continue
+		}
+		all = append(all, applied.members)
+		if applied.index <= last.Index && applied.term <= last.Term {
+			contained = applied.index
+			break
+		}
+	}
+
+	for _, change := range slices.Concat(c.changes, c.superseded) {
+		isLost := change.isLost() && !isMoreUpToDate(change.lostBy, last)
+		isSuperseded := 0 < change.supersededBy && change.supersededBy <= contained
+		if reaches(change.minIndex) && !change.refused && !isLost && !isSuperseded {
+			all = append(all, change.to)
 		}
 	}
 	return all
@@ -293,7 +332,15 @@ func (m *model) recordConfiguration(e trace.Event) {
 	}
 	r.configIndex = e.Index
 	r.previousQuorumIndex = reached
-	m.members.apply(e.Index, *e.Members)
+	m.members.apply(configuration{index: e.Index, term: m.highestTerm(), members: *e.Members})
+}
+
+// highestTerm is [Checker.HighestTerm] for one cluster.
+func (m *model) highestTerm() (term int) {
+	for i, shown := range m.shown {
+		term = max(term, shown.Term, m.replicas[i].highest.term)
+	}
+	return term
 }
 
 // quorumIndex returns the highest index that the acknowledgements allow a replica to consider committed, in any

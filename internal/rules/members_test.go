@@ -291,6 +291,11 @@ func TestRestartForgetsConfigurationAppliedAtTheCrash(t *testing.T) {
 
 // TestVotesOfNonVoters has replica 1 request votes in term 2, and vote for others in that term.
 func TestVotesOfNonVoters(t *testing.T) {
+	var last Entry // of all logs
+	endLogsAt := func(index int) func(*script) {
+		return func(*script) { last = entry(index, 1) }
+	}
+
 	others := voters(0, 2, 3, 4)
 	askToRemove := func(s *script) { s.change(0, others) }
 	remove := func(s *script) {
@@ -301,26 +306,28 @@ func TestVotesOfNonVoters(t *testing.T) {
 		s.change(0, raftiface.AllVoters(5))
 		s.configure(3, raftiface.AllVoters(5), 0, 1)
 	}
+	askToRemoveTwo := func(s *script) { s.change(0, voters(0, 3, 4)) }
 	removeAnother := func(s *script) { s.change(0, voters(0, 1, 2, 3)) }
 	refuse := func(s *script) { s.refuse(0) }
-	supersede := func(replicas ...int) func(*script) {
-		return func(s *script) {
-			removeAnother(s)
-			s.configure(2, voters(0, 1, 2, 3), replicas...)
-		}
+	supersede := func(s *script) {
+		removeAnother(s)
+		s.configure(3, voters(0, 1, 2, 3), 0)
 	}
 	restart := func(s *script) { s.restart(1) }
 	follow := func(s *script) {
-		s.elect(3, 2, entry(1, 1), 2, 4)
+		s.elect(3, 2, last, 2, 4)
 		s.request(3, 1, bareHeartbeat(2), yes(2))
 	}
-	campaign := func(s *script) { s.request(1, 2, requestVote(2, entry(1, 1)), nil) }
+	campaign := func(s *script) { s.request(1, 2, requestVote(2, last), nil) }
 	voteFor := func(candidate int) func(*script) {
-		return func(s *script) { s.elect(candidate, 2, entry(1, 1), 1) }
+		return func(s *script) { s.elect(candidate, 2, last, 1) }
+	}
+	collect := func(electors ...int) func(*script) {
+		return func(s *script) { s.elect(1, 2, last, electors...) }
 	}
 	winWith := func(electors ...int) func(*script) {
 		return func(s *script) {
-			s.elect(1, 2, entry(1, 1), electors...)
+			collect(electors...)(s)
 			s.request(1, 2, bareHeartbeat(2), yes(2))
 		}
 	}
@@ -335,21 +342,53 @@ func TestVotesOfNonVoters(t *testing.T) {
 		{"its vote overtakes its requests", "", steps{remove, voteFor(3), campaign}},
 		{"it wins without its own vote", "", steps{askToRemove, campaign, voteFor(3), winWith(0, 2, 4)}},
 		{"it counts its own vote, too", ElectionQuorum, steps{askToRemove, campaign, voteFor(3), winWith(2, 4)}},
+		{"it counts its own vote after a restart", ElectionQuorum,
+			steps{askToRemove, collect(2, 4), voteFor(3), restart, winWith()}},
+		{"it counts a vote that it has sent to itself", ElectionQuorum,
+			steps{askToRemove, collect(1), voteFor(3), winWith(2, 4)}},
 		{"it votes for two others", OneVote, steps{remove, campaign, voteFor(3), voteFor(0)}},
 		{"it restarts between two votes", OneVote, steps{remove, campaign, voteFor(3), restart, voteFor(0)}},
 		{"it follows the winner between two votes", OneVote, steps{remove, campaign, voteFor(3), follow, voteFor(0)}},
 		{"it votes after it has won without its own vote", "", steps{askToRemove, winWith(0, 2, 4), voteFor(3)}},
 		{"it votes after it has needed its own vote", OneVote, steps{askToRemove, winWith(2, 4), voteFor(3)}},
-		{"it has missed the change after its lost removal", "", steps{askToRemove, supersede(0), campaign, voteFor(3)}},
-		{"it has applied that change", OneVote, steps{askToRemove, supersede(0, 1), campaign, voteFor(3)}},
+		{"it has missed the change after its lost removal", "", steps{askToRemove, supersede, campaign, voteFor(3)}},
+		{"it has that change", OneVote, steps{askToRemove, supersede, endLogsAt(3), campaign, voteFor(3)}},
 		{"its removal was refused", OneVote, steps{askToRemove, refuse, campaign, voteFor(3)}},
 		{"a removed follower votes twice", OneVote, steps{remove, voteFor(3), voteFor(0)}},
-		{"it is a voter again", OneVote, steps{remove, addAgain, campaign, voteFor(3)}},
+		{"it is a voter again", OneVote, steps{remove, addAgain, endLogsAt(3), campaign, voteFor(3)}},
+		{"it has restarted since", OneVote, steps{remove, addAgain, restart, endLogsAt(3), campaign, voteFor(3)}},
+		{"it has missed that it is a voter again", "", steps{remove, addAgain, campaign, voteFor(3)}},
+		{"its log ends before the request", OneVote, steps{askToRemove, endLogsAt(1), campaign, voteFor(3)}},
+		{"its log ends before its removal", OneVote, steps{remove, endLogsAt(1), campaign, voteFor(3)}},
+		{"its log ends with the joint configuration", OneVote, steps{askToRemoveTwo, campaign, voteFor(3)}},
+		{"its log goes on after that", "", steps{askToRemoveTwo, endLogsAt(3), campaign, voteFor(3)}},
 		{"it was a voter when it requested votes", OneVote, steps{campaign, askToRemove, voteFor(3)}},
 		{"another replica is being removed", OneVote, steps{removeAnother, campaign, voteFor(3)}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			last = entry(2, 1)
 			elected().then(c.steps).requireInvalid(t, c.rule, raftiface.AllVoters(5))
 		})
+	}
+}
+
+// TestLostRemovalEndsWithALaterCommand lets replica 1 request votes and vote for another replica, after a command at
+// index 2 of term 2 has shown that its removal is lost.
+func TestLostRemovalEndsWithALaterCommand(t *testing.T) {
+	for last, want := range map[Entry]Property{entry(2, 2): OneVote, entry(3, 1): ""} {
+		s := elected()
+		s.change(0, voters(0, 2, 3, 4))
+		requested := len(s.events)
+		s.request(1, 2, requestVote(3, last), nil)
+		s.elect(3, 3, last, 1)
+
+		checker := newChecker(Config{Replicas: 5, Members: raftiface.AllVoters(5)})
+		for i, e := range s.events {
+			if i == requested {
+				checker.models[0].members.markLost(trace.Event{At: e.At, From: 2, Index: 2}, 2)
+			}
+			checker.Check(e)
+		}
+		requireRule(t, want, checker)
 	}
 }

@@ -198,7 +198,7 @@ func (m *model) update(e trace.Event) {
 	case trace.Compacted:
 		m.replicas[e.From].compacted = e.Index
 	case trace.Asked:
-		m.members.recordRequest(e)
+		m.recordChangeRequest(e)
 	case trace.Refused:
 		m.members.recordRefusal()
 	case trace.Configured:
@@ -246,7 +246,10 @@ func (m *model) recordCrash(number int, at time.Duration) {
 		case given.candidate != number || l != nil && l.replica == number:
 			// The vote has counted, or another replica may still count it.
 		case given.instead != nil:
-			r.votes[term] = *given.instead
+			// The vote for the other replica now comes first, because the request for votes no longer binds.
+			binding := *given.instead
+			binding.instead = &vote{candidate: number, event: given.event}
+			r.votes[term] = binding
 		default:
 			delete(r.votes, term)
 		}

@@ -74,7 +74,7 @@ func (m *model) readConfigurations(s sentMessage) {
 	}
 	for _, entry := range s.event.Message.Decoded.Configurations {
 		if !slices.ContainsFunc(c.changes, func(known change) bool { return known.entry == entry.EntryID }) {
-			c.changes = append(c.changes, change{to: entry.Members, entry: entry.EntryID})
+			c.changes = append(c.changes, change{to: entry.Members, entry: entry.EntryID, minIndex: entry.Index})
 		}
 	}
 }
@@ -138,8 +138,8 @@ func (m *model) appliedAt(leader, commit int) (index int) {
 	return m.appliedBy(leader, Entry{Index: commit, Term: math.MaxInt})
 }
 
-// haveDecodedChange reports whether the messages of a program have shown a committed membership change. Only then can
-// entries that no message has shown be expected to contain another.
+// haveDecodedChange reports whether the messages of a program have shown a committed membership change. Until then, the
+// rules assume that unsent entries are commands, because allowing for a change would weaken them for static clusters.
 func (c *configurations) haveDecodedChange() bool { return c.areDecoded && len(c.applied) > 1 }
 
 // unsent returns the configurations that a leader may use before any message has shown their entry. Only the removal
@@ -154,17 +154,35 @@ func (c *configurations) unsent() (all []raftiface.Membership) {
 }
 
 // mayHaveRemovedItself reports whether a server whose log ends with an entry may use a configuration without itself
-// that no message has shown. It must then have created that entry as leader, and no follower has acknowledged it.
+// that no message has shown. It must then have been the leader of that entry's term, and have an unsent entry.
 func (m *model) mayHaveRemovedItself(server int, last Entry) bool {
-	if !m.members.haveDecodedChange() || last.Index == 0 {
+	if !m.members.haveDecodedChange() {
 		return false
 	}
 
 	l := m.leaders[last.Term]
-	if l == nil { // The leader of that term has sent nothing.
-		return true
+	if l == nil { // The leader of that term has sent nothing, so only the votes show who it may be.
+		return len(m.replicas[server].votesFor[last.Term]) > 0
 	}
-	acks := m.acks[ackKind{term: last.Term, ownTermOnly: true}]
-	followerHasEntry := func(acked int) bool { return last.Index <= acked && acked < math.MaxInt }
-	return l.replica == server && !slices.ContainsFunc(acks, followerHasEntry)
+	return l.replica == server && m.hasUnsentEntry(last)
+}
+
+// hasUnsentEntry reports whether the leader that created an entry has created one up to it that no follower can have.
+// A transport may drop a request before it reaches the socket, so a later entry may have been sent.
+func (m *model) hasUnsentEntry(last Entry) bool {
+	replicated := 0
+	for _, acked := range m.acks[ackKind{term: last.Term, ownTermOnly: true}] {
+		if acked < math.MaxInt {
+			replicated = max(replicated, acked)
+		}
+	}
+
+	for e := last; e.Term == last.Term && e.Index > replicated; {
+		previous, isSent := m.predecessors[e]
+		if !isSent {
+			return true
+		}
+		e = Entry{Index: e.Index - 1, Term: previous.term}
+	}
+	return false
 }

@@ -114,39 +114,49 @@ func TestLeaderOfAProgramMayUseARemovalBeforeItSendsIt(t *testing.T) {
 	requireRule(t, "", s.checkDecoded(voters(0), trace.Decoded{}))
 }
 
-// TestServerThatHasJoinedHasOneVote lets a candidate vote for server 0. Server 1 is a voter in the last two
-// configurations of its log, whereas server 2 may still use the one before it joined.
+// TestServerThatHasJoinedHasOneVote lets server 2 request votes, and vote for server 0. It is a voter from index 3 on.
 func TestServerThatHasJoinedHasOneVote(t *testing.T) {
-	for candidate, want := range map[int]Property{1: OneVote, 2: ""} {
-		s := grown(3)
-		s.request(candidate, 0, requestVote(2, entry(3, 1)), nil)
-		s.elect(0, 2, entry(3, 1), candidate)
+	for index, want := range map[int]Property{2: "", 3: OneVote} {
+		s := grown(2)
+		s.request(0, 1, configuring(3, 2, 0, 1, 2), yes(1))
+		s.request(0, 1, appendEntries(1, entry(3, 1), 3), yes(1))
+		s.request(2, 0, requestVote(2, entry(index, 1)), nil)
+		s.elect(0, 2, entry(3, 1), 2)
 		requireRule(t, want, s.checkDecoded(voters(0), trace.Decoded{}))
 	}
 }
 
 // TestOnlyALeaderCanHaveRemovedItself lets a server request votes in term 3, and vote for server 2 in that term. Server
-// 0 has led term 1, and no message has shown a leader of term 2.
+// 0 has led term 1.
 func TestOnlyALeaderCanHaveRemovedItself(t *testing.T) {
+	sendCommand := func(index int) steps {
+		return steps{func(s *script) { s.request(0, 3, appendEntries(1, entry(index-1, 1), 4, 1), nil) }}
+	}
+	winSilently := steps{func(s *script) { s.elect(1, 2, entry(4, 1), 2, 3) }}
+
 	for _, c := range []struct {
 		name      string
 		size      int
+		before    steps
 		candidate int
 		last      Entry
 		rule      Property
 	}{
-		{"a follower", 4, 1, entry(4, 1), OneVote},
-		{"a follower with an entry that was not decoded", 4, 1, entry(5, 1), OneVote},
-		{"a leader whose entries are replicated", 4, 0, entry(4, 1), OneVote},
-		{"a leader of four with an unsent entry", 4, 0, entry(5, 1), ""},
-		{"a leader of five with an unsent entry", 5, 0, entry(6, 1), ""},
-		{"a leader that has sent nothing", 4, 1, entry(5, 2), ""},
+		{"a follower", 4, nil, 1, entry(4, 1), OneVote},
+		{"a follower with an entry that was not decoded", 4, nil, 1, entry(5, 1), OneVote},
+		{"a follower of a leader that was not decoded", 4, nil, 1, entry(5, 2), OneVote},
+		{"a leader whose entries are replicated", 4, nil, 0, entry(4, 1), OneVote},
+		{"a leader that has sent its last entry", 4, sendCommand(5), 0, entry(5, 1), OneVote},
+		{"a leader that has not sent the entry before", 4, sendCommand(6), 0, entry(6, 1), ""},
+		{"a leader of four with an unsent entry", 4, nil, 0, entry(5, 1), ""},
+		{"a leader of five with an unsent entry", 5, nil, 0, entry(6, 1), ""},
+		{"a leader that has sent nothing", 4, winSilently, 1, entry(5, 2), ""},
 	} {
 		campaign := func(s *script) { s.request(c.candidate, 2, requestVote(3, c.last), nil) }
 		vote := func(s *script) { s.elect(2, 3, c.last, c.candidate) }
 		for order, both := range map[string]steps{"request first": {campaign, vote}, "vote first": {vote, campaign}} {
 			t.Run(c.name+"/"+order, func(t *testing.T) {
-				s := grown(c.size).then(both)
+				s := grown(c.size).then(c.before).then(both)
 				requireRule(t, c.rule, s.checkDecoded(voters(0), trace.Decoded{}))
 			})
 		}
