@@ -350,5 +350,14 @@ var Suite = scenario.Suite{
 			Needs: raftiface.Features{Membership: true, Learners: true, LeaderTransfer: true, PreVote: true},
 			Run:   successorDemoted,
 		},
+		{
+			Name: "OneVoteDuringChange",
+			Claim: "A replica has only one vote per term while it is being added, promoted or removed, " +
+				"also across a crash.",
+			Paper:    "§5.2, §6, thesis §4.2.2",
+			Replicas: 5, Members: 4,
+			Needs: single,
+			Run:   oneVoteDuringChange,
+		},
 	},
 }
