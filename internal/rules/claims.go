@@ -44,7 +44,7 @@ type ballot struct{ term, candidate int }
 type vote struct {
 	candidate int
 	event     *trace.Event
-	// instead is the first vote for another candidate after this one, or nil. One of the two may be the request of a
+	// instead is a vote for a different candidate in the same term, or nil. One of the two may be the request of a
 	// candidate that has not used its own vote; see [model.mayHaveWithdrawn] and [model.mayHaveKeptVote].
 	instead    *vote
 	byNonVoter bool // it is the request of a candidate that was possibly not a voter

@@ -137,12 +137,17 @@ func (m *model) mayHaveWithdrawn(s sentMessage, term int) bool {
 	return !hasWon && r.hasFailedSave(r.votes[term].event.At-maxVoteRequestDelay, s.event.At)
 }
 
-// mayBeNonVoter reports whether a candidate whose log ends with an entry may not be a voter in the latest configuration
-// of that log (thesis, §4.1). A Raft that uses a configuration only once it is applied has no reason to campaign in an
-// earlier one in which it is not a voter.
+// mayBeNonVoter reports whether a candidate whose log ends with an entry may not be a voter in its configuration, which
+// is the latest one in that log (thesis, §4.1). Some Rafts keep an older one until they apply the next. If they are not
+// a voter in it, they know that this is committed, and have no reason to campaign except a TimeoutNow.
 func (m *model) mayBeNonVoter(candidate int, last Entry) bool {
+	possible := m.members.possibleInLog(last)
+	if r := m.replicas[candidate]; r.transferTerm > 0 && r.transferTerm == r.leaderTerm {
+		possible = append(possible, m.members.observedFrom(m.appliedBy(candidate, last))...)
+	}
+
 	lacksCandidate := func(members raftiface.Membership) bool { return !members.Votes(candidate) }
-	return slices.ContainsFunc(m.members.possibleInLog(last), lacksCandidate) || m.mayHaveRemovedItself(candidate, last)
+	return slices.ContainsFunc(possible, lacksCandidate) || m.mayHaveRemovedItself(candidate, last)
 }
 
 // mayHaveKeptVote reports whether a candidate may not have used its own vote in a term, because it was not a voter

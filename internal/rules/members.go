@@ -24,10 +24,12 @@ type configurations struct {
 }
 
 type configuration struct {
-	index int
-	// term is that of a decoded entry, or else the highest term when the configuration was first applied.
-	term    int
+	index   int
+	term    int // of a decoded entry
 	members raftiface.Membership
+	// committedBy is a term by which the entry was committed. The leaders of that and all later terms have the entry
+	// (Leader Completeness, §5.4.3).
+	committedBy int
 }
 
 // A change is a request to change the members.
@@ -162,7 +164,8 @@ func (c *configurations) apply(next configuration) {
 func (c *configurations) supersede(old change, index int) {
 	old.supersededBy = index
 	isKnown := slices.ContainsFunc(c.superseded, func(known change) bool {
-		return known.supersededBy == index && known.minIndex <= old.minIndex && known.to.Equal(old.to)
+		endsAlike := known.supersededBy == index && known.lostBy == old.lostBy
+		return endsAlike && known.minIndex <= old.minIndex && known.to.Equal(old.to)
 	})
 	if !old.refused && !isKnown {
 		c.superseded = append(c.superseded, old)
@@ -233,7 +236,7 @@ func (c *configurations) possibleInLog(last Entry) (all []raftiface.Membership) 
 			continue
 		}
 		all = append(all, applied.members)
-		if applied.index <= last.Index && applied.term <= last.Term {
+		if applied.index <= last.Index && applied.committedBy <= last.Term {
 			contained = applied.index
 			break
 		}
@@ -332,7 +335,7 @@ func (m *model) recordConfiguration(e trace.Event) {
 	}
 	r.configIndex = e.Index
 	r.previousQuorumIndex = reached
-	m.members.apply(configuration{index: e.Index, term: m.highestTerm(), members: *e.Members})
+	m.members.apply(configuration{index: e.Index, members: *e.Members, committedBy: m.highestTerm()})
 }
 
 // highestTerm is [Checker.HighestTerm] for one cluster.

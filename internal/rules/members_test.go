@@ -313,6 +313,14 @@ func TestVotesOfNonVoters(t *testing.T) {
 		removeAnother(s)
 		s.configure(3, voters(0, 1, 2, 3), 0)
 	}
+	promoteUnapplied := func(s *script) {
+		s.change(0, raftiface.AllVoters(5))
+		s.configure(3, raftiface.AllVoters(5), 0)
+		last = entry(3, 1)
+	}
+	timeoutNow := func(s *script) {
+		s.request(0, 1, &trace.Message{Method: "TimeoutNow", Raft: &raftiface.Message{Term: 1}}, nil)
+	}
 	restart := func(s *script) { s.restart(1) }
 	follow := func(s *script) {
 		s.elect(3, 2, last, 2, 4)
@@ -357,6 +365,8 @@ func TestVotesOfNonVoters(t *testing.T) {
 		{"a removed follower votes twice", OneVote, steps{remove, voteFor(3), voteFor(0)}},
 		{"it is a voter again", OneVote, steps{remove, addAgain, endLogsAt(3), campaign, voteFor(3)}},
 		{"it has restarted since", OneVote, steps{remove, addAgain, restart, endLogsAt(3), campaign, voteFor(3)}},
+		{"it has not applied that", OneVote, steps{remove, promoteUnapplied, campaign, voteFor(3)}},
+		{"it then obeys a TimeoutNow", "", steps{remove, promoteUnapplied, timeoutNow, campaign, voteFor(3)}},
 		{"it has missed that it is a voter again", "", steps{remove, addAgain, campaign, voteFor(3)}},
 		{"its log ends before the request", OneVote, steps{askToRemove, endLogsAt(1), campaign, voteFor(3)}},
 		{"its log ends before its removal", OneVote, steps{remove, endLogsAt(1), campaign, voteFor(3)}},
@@ -391,4 +401,12 @@ func TestLostRemovalEndsWithALaterCommand(t *testing.T) {
 		}
 		requireRule(t, want, checker)
 	}
+}
+
+func TestLostRequestDoesNotHideItsRepetition(t *testing.T) {
+	removal := voters(0, 2, 3, 4)
+	c := newConfigurations(raftiface.AllVoters(5))
+	c.changes = []change{{to: removal, lostBy: entry(2, 2)}, {to: removal, minIndex: 3}, {to: voters(0, 1, 2, 3)}}
+	c.apply(configuration{index: 4, members: voters(0, 1, 2, 3), committedBy: 3})
+	require.Contains(t, c.possibleInLog(entry(3, 2)), removal)
 }

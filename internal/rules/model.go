@@ -246,7 +246,8 @@ func (m *model) recordCrash(number int, at time.Duration) {
 		case given.candidate != number || l != nil && l.replica == number:
 			// The vote has counted, or another replica may still count it.
 		case given.instead != nil:
-			// The vote for the other replica now comes first, because the request for votes no longer binds.
+			// The vote for the other replica now comes first, because the request for votes no longer binds. The
+			// request stays on record, so that missingVotes does not count the replica's own vote.
 			binding := *given.instead
 			binding.instead = &vote{candidate: number, event: given.event}
 			r.votes[term] = binding

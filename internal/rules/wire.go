@@ -100,8 +100,12 @@ func (m *model) commitConfigurations(s sentMessage) {
 	for _, next := range c.changes {
 		latest := c.latest()
 		if isCommitted(next.entry) && next.entry.Index > latest.index && !next.to.Equal(latest.members) {
-			committed := configuration{index: next.entry.Index, term: next.entry.Term, members: next.to}
-			c.applied = append(c.applied, committed)
+			c.applied = append(c.applied, configuration{
+				index:       next.entry.Index,
+				term:        next.entry.Term,
+				members:     next.to,
+				committedBy: s.Term,
+			})
 		}
 	}
 

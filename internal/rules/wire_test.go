@@ -126,6 +126,30 @@ func TestServerThatHasJoinedHasOneVote(t *testing.T) {
 	}
 }
 
+// TestPromotionCommittedInALaterTerm has the course of Figure 8: the promotion of server 4 is created in term 1 and
+// committed in term 3, while that server has an entry of term 2 at the same index.
+func TestPromotionCommittedInALaterTerm(t *testing.T) {
+	promotion := configuring(5, 4, 0, 1, 2, 3, 4)
+	s := grown(4)
+	s.request(0, 4, appendEntries(1, Entry{}, 4, 1, 1, 1, 1), yes(1))
+	s.add(trace.Sent, 0, 4, promotion)
+
+	s.elect(1, 2, entry(4, 1), 2, 3)
+	s.request(1, 4, appendEntries(2, entry(4, 1), 4, 2), yes(2))
+
+	s.elect(0, 3, entry(5, 1), 2, 3)
+	for _, follower := range []int{2, 3} {
+		resent := appendEntries(3, entry(4, 1), 4, 1, 3)
+		resent.Decoded = promotion.Decoded
+		s.request(0, follower, resent, yes(3))
+	}
+	s.request(0, 2, appendEntries(3, entry(6, 3), 6), yes(3))
+
+	s.request(4, 2, requestVote(4, entry(5, 2)), nil)
+	s.elect(3, 4, entry(6, 3), 4)
+	requireRule(t, "", s.checkDecoded(voters(0), trace.Decoded{}))
+}
+
 // TestOnlyALeaderCanHaveRemovedItself lets a server request votes in term 3, and vote for server 2 in that term. Server
 // 0 has led term 1.
 func TestOnlyALeaderCanHaveRemovedItself(t *testing.T) {
