@@ -37,14 +37,18 @@ func (s *Sim) HoldOnly(node int) {
 	}, Keep)
 }
 
-// DeliverHeld delivers the messages of a class from one node to some others that the network has held so far.
-func (s *Sim) DeliverHeld(class MessageClass, sender int, receivers ...int) {
+// DeliverHeld delivers the messages of a class from one node to some others that the network has held so far, and
+// reports whether there were any.
+func (s *Sim) DeliverHeld(class MessageClass, sender int, receivers ...int) (found bool) {
 	s.Step()
 	s.Note("the held %s from %d to %v arrive", class.Name, sender, receivers)
 	const atOnce labrpc.Fate = 0
 	s.net.ReleaseGated(func(from, to int, m *trace.Message) bool {
-		return from == sender && slices.Contains(receivers, to) && class.Contains(m)
+		isSelected := from == sender && slices.Contains(receivers, to) && class.Contains(m)
+		found = found || isSelected
+		return isSelected
 	}, atOnce)
+	return found
 }
 
 // DropHeld loses the messages of a class that the network has held so far.

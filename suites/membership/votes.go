@@ -15,17 +15,21 @@ import (
 // newcomer is the replica that is not a member at the start of oneVoteDuringChange.
 const newcomer = 4
 
-// oneVoteDuringChange offers a second vote to a learner that has missed its promotion, to a voter that has just joined,
-// and to voters whose removal is not committed yet.
+// oneVoteDuringChange offers a second vote to replicas that have missed an addition or a promotion, to a voter that has
+// just joined, and to voters whose removal is uncommitted or lost.
 func oneVoteDuringChange(c *cluster.Cluster) {
 	features := c.Features()
+	strangerHasAsked := playRounds(c, askForUnknownCandidate)
 	learnerWasAsked := features.Learners && playRounds(c, askLearnerTwice)
 	newVoterHadRival := playRounds(c, rivalOfNewVoter)
 	playRounds(c, rivalOfLeavingLeader) // Many Rafts never campaign once they have appended their removal.
+	stayerHadRival := playRounds(c, rivalAfterLostRemoval)
 	outgoingWereRivals := features.JointConsensus && playRounds(c, rivalsInJoint)
 
-	c.Require(newVoterHadRival, "no new voter was a candidate in the same term as another replica")
+	c.Require(strangerHasAsked, "no voter was asked by an unknown candidate and by its rival")
 	c.Require(learnerWasAsked || !features.Learners, "no learner was asked by two candidates in one term")
+	c.Require(newVoterHadRival, "no new voter was a candidate in the same term as another replica")
+	c.Require(stayerHadRival, "no replica whose removal was lost was a candidate in the same term as another")
 	c.Require(outgoingWereRivals || !features.JointConsensus, "no two outgoing voters were candidates in one term")
 }
 
@@ -43,86 +47,137 @@ func playRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (reached bool
 	return reached
 }
 
-// askLearnerTwice promotes a disconnected learner. It then receives the requests of two candidates for one term, and
-// crashes between them.
-func askLearnerTwice(c *cluster.Cluster) (reached bool) {
-	c.Learn(newcomer)
-	c.CommitOnMembers()
-	c.Disconnect(newcomer)
-	if !promotedAway(c, c.CheckOneLeader(c.Others(newcomer)...), newcomer) {
-		c.Connect(newcomer)
-		return false
-	}
-	c.Commit(c.Size() - 1)
-
-	const first, second = 0, 1
-	requests, reached := startRivals(c, first, second)
-	if reached {
-		term := c.Term(first)
-		deliverRequests(c, requests, first, newcomer)
-		reached = c.Term(newcomer) == term
-		c.Reboot(newcomer)
-		c.Sleep(c.ElectionTimeout()) // A Raft with leases refuses all votes for a while after its start.
-		deliverRequests(c, requests, second, newcomer)
-	}
-	endRivalry(c)
-	return reached
+// askForUnknownCandidate adds a voter while another one is disconnected. That one is then asked twice, first by the
+// candidate that it does not know.
+func askForUnknownCandidate(c *cluster.Cluster) (reached bool) {
+	const voter, rival = 0, 1
+	c.Remove(newcomer)
+	added, ok := addVoterWithout(c, voter)
+	return ok && askTwice(c, voter, newcomer, rival, added)
 }
 
-// rivalOfNewVoter lets a replica campaign whose latest configuration has made it a voter.
-func rivalOfNewVoter(c *cluster.Cluster) (reached bool) {
-	c.Join(newcomer)
+// askLearnerTwice promotes a disconnected learner, which is then asked twice.
+func askLearnerTwice(c *cluster.Cluster) (reached bool) {
+	const first, second = 0, 1
+	c.Learn(newcomer)
+	promoted, ok := addVoterWithout(c, newcomer)
+	return ok && askTwice(c, newcomer, first, second, promoted)
+}
+
+// addVoterWithout disconnects a replica, makes the newcomer a voter, and returns the index of a later command. If the
+// leader does not make the change, the replica is connected again.
+func addVoterWithout(c *cluster.Cluster, absent int) (index int, ok bool) {
 	c.CommitOnMembers()
-	return exchangeRequests(c, newcomer, c.Rand.IntN(newcomer))
+	c.Disconnect(absent)
+	if !promotedAway(c, c.CheckOneLeader(c.Others(absent, newcomer)...), newcomer) {
+		c.Connect(absent)
+		return 0, false
+	}
+	return c.Commit(c.Size() - 1), true
+}
+
+// askTwice delivers the requests of two candidates for one term to a voter, which crashes between them. It reports
+// whether both have arrived, with logs that reach an index.
+func askTwice(c *cluster.Cluster, voter, first, second, index int) (reached bool) {
+	restartAsRivals(c, first, second)
+	requests := awaitRivals(c, first, second, index)
+	firstHasAsked := deliverRequests(c, requests, first, voter)
+	c.Reboot(voter)
+	c.Sleep(c.ElectionTimeout()) // A Raft with leases refuses all votes for a while after its start.
+	secondHasAsked := deliverRequests(c, requests, second, voter)
+	endRivalry(c)
+	return firstHasAsked && secondHasAsked
+}
+
+// rivalOfNewVoter lets the voter campaign that was added last. After a restart, it may not know that this change is
+// committed.
+func rivalOfNewVoter(c *cluster.Cluster) (reached bool) {
+	c.Join(newcomer) // unless it has been promoted already
+	committed := c.CommitOnMembers()
+	rival := c.Rand.IntN(newcomer)
+	restartAsRivals(c, newcomer, rival)
+	return exchangeRequests(c, newcomer, rival, committed)
 }
 
 // rivalOfLeavingLeader lets a former leader campaign that has appended its own removal.
 func rivalOfLeavingLeader(c *cluster.Cluster) (reached bool) {
-	leader := unheardLeader(c)
-	c.AskChange(leader, c.Members().Without(leader))
+	leader, committed := unheardLeader(c)
+	accepted := c.AskChange(leader, c.Members().Without(leader))
 	c.Sleep(c.Heartbeat())
-	return exchangeRequests(c, leader, c.NextAfter(leader, 1))
+
+	rival := c.NextAfter(leader, 1)
+	restartAsRivals(c, leader, rival)
+	exchanged := exchangeRequests(c, leader, rival, committed+1)
+	return accepted && exchanged
+}
+
+// rivalAfterLostRemoval lets a former leader campaign whose removal has been overwritten. It does not restart, so it
+// keeps whatever it has concluded from that entry.
+func rivalAfterLostRemoval(c *cluster.Cluster) (reached bool) {
+	c.Change(raftiface.AllVoters(c.Size()))
+	c.CommitOnMembers()
+	former := c.CheckOneLeader()
+	c.Disconnect(former)
+	accepted := c.AskChange(former, c.Members().Without(former))
+	c.Commit(c.Size() - 1)
+	c.Connect(former)
+	committed := c.CommitOnMembers()
+
+	leader := c.CheckOneLeader()
+	if !accepted || leader == former {
+		return false
+	}
+	rival := c.Others(former, leader)[0]
+	holdElections(c, former, rival)
+	c.Reboot(leader)
+	return exchangeRequests(c, former, rival, committed)
 }
 
 // rivalsInJoint lets two replicas campaign that are only outgoing voters of an uncommitted joint configuration.
 func rivalsInJoint(c *cluster.Cluster) (reached bool) {
-	leader := unheardLeader(c)
+	leader, committed := unheardLeader(c)
 	first, second := c.NextAfter(leader, 1), c.NextAfter(leader, 2)
-	c.AskChange(leader, c.Members().Without(first).Without(second))
+	accepted := c.AskChange(leader, c.Members().Without(first).Without(second))
 	c.Sleep(c.Heartbeat())
-	return exchangeRequests(c, first, second)
+
+	restartAsRivals(c, first, second)
+	exchanged := exchangeRequests(c, first, second, committed+1)
+	return accepted && exchanged
 }
 
 // unheardLeader makes all replicas voters, and cuts their links to the leader, so that it can replicate a change but
-// not commit it.
-func unheardLeader(c *cluster.Cluster) (leader int) {
+// not commit it. It also returns the index of the last command.
+func unheardLeader(c *cluster.Cluster) (leader, committed int) {
 	c.Change(raftiface.AllVoters(c.Size()))
-	c.CommitOnMembers()
+	committed = c.CommitOnMembers()
 	leader = c.CheckOneLeader()
 	for _, follower := range c.Others(leader) {
 		c.CutLink(follower, leader)
 	}
-	return leader
+	return leader, committed
 }
 
-// exchangeRequests makes two replicas candidates in one term, and delivers the request of each to the other.
-func exchangeRequests(c *cluster.Cluster, first, second int) (reached bool) {
-	requests, reached := startRivals(c, first, second)
-	if reached {
-		deliverRequests(c, requests, first, second)
-		deliverRequests(c, requests, second, first)
-	}
+// exchangeRequests waits until two replicas are candidates in one term, and delivers the request of each to the other
+// if its log reaches an index. It reports whether both requests have arrived.
+func exchangeRequests(c *cluster.Cluster, first, second, index int) (reached bool) {
+	requests := awaitRivals(c, first, second, index)
+	firstHasAsked := deliverRequests(c, requests, first, second)
+	secondHasAsked := deliverRequests(c, requests, second, first)
 	endRivalry(c)
-	return reached
+	return firstHasAsked && secondHasAsked
 }
 
-// startRivals restarts all replicas, and holds back their vote requests until [endRivalry]. It reports whether two of
-// them have become candidates in the same term, and returns the class of that term's requests.
-func startRivals(c *cluster.Cluster, first, second int) (requests sim.MessageClass, ok bool) {
+// restartAsRivals restarts all replicas under [holdElections].
+func restartAsRivals(c *cluster.Cluster, first, second int) {
 	c.CrashAll()
 	c.Heal()
+	holdElections(c, first, second)
+	c.RestartAll()
+}
 
-	// Only the rivals get pre-votes, and they cannot tell each other about a later term.
+// holdElections holds back all vote requests until [endRivalry]. Only two replicas get pre-votes, and they cannot tell
+// each other about a later term.
+func holdElections(c *cluster.Cluster, first, second int) {
 	rivals := []int{first, second}
 	held := []string{"vote requests", "the pre-votes of all but two replicas", "the messages between those two"}
 	c.BlockIf(held, func(from, to int, m *trace.Message) bool {
@@ -132,27 +187,35 @@ func startRivals(c *cluster.Cluster, first, second int) (requests sim.MessageCla
 		}
 		return hasKind(m, raftiface.MessageRequestVote) || !isFromRival && hasKind(m, raftiface.MessagePreVote)
 	})
-	c.RestartAll()
+}
 
+// awaitRivals waits until two replicas are candidates in the same term. It returns the class of that term's requests
+// with a log that reaches an index, which is empty if they never are.
+func awaitRivals(c *cluster.Cluster, first, second, index int) sim.MessageClass {
 	before := max(c.Term(first), c.Term(second))
-	ok = c.Until(c.ElectionTimeout(), func() bool { return c.Term(first) > before && c.Term(first) == c.Term(second) })
+	areRivals := c.Until(c.ElectionTimeout(), func() bool {
+		return c.Term(first) > before && c.Term(first) == c.Term(second)
+	})
 	term := c.Term(first)
 	c.Sleep(c.Heartbeat() / 10) // until the requests are at the end of their links
 
-	// The requests of a Raft whose messages are unreadable have not been held.
-	_, hasLeader := c.Leader()
-	isRequest := func(m *trace.Message) bool { return hasKind(m, raftiface.MessageRequestVote) && m.Raft.Term == term }
-	return sim.MessageClass{Name: "vote requests", Contains: isRequest}, ok && !hasLeader
+	contains := func(m *trace.Message) bool {
+		isRequest := areRivals && hasKind(m, raftiface.MessageRequestVote)
+		return isRequest && m.Raft.Term == term && m.Raft.Last.Index >= index
+	}
+	return sim.MessageClass{Name: "vote requests", Contains: contains}
 }
 
 func hasKind(m *trace.Message, kind raftiface.MessageKind) bool {
 	return m.Raft != nil && m.Raft.Kind == kind
 }
 
-// deliverRequests delivers the held requests of a candidate, and gives the voter time to reply.
-func deliverRequests(c *cluster.Cluster, requests sim.MessageClass, candidate, voter int) {
-	c.DeliverHeld(requests, candidate, voter)
+// deliverRequests delivers the held requests of a candidate, and gives the voter time to reply. It reports whether
+// there were any.
+func deliverRequests(c *cluster.Cluster, requests sim.MessageClass, candidate, voter int) (found bool) {
+	found = c.DeliverHeld(requests, candidate, voter)
 	c.Sleep(c.Heartbeat() / 10)
+	return found
 }
 
 // endRivalry delivers all held messages, and waits until the cluster commits again.
