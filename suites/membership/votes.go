@@ -71,6 +71,7 @@ func addVoterWithout(c *cluster.Cluster, absent int) (index int, ok bool) {
 	c.Disconnect(absent)
 	if !promotedAway(c, c.CheckOneLeader(c.Others(absent, newcomer)...), newcomer) {
 		c.Connect(absent)
+		c.CommitOnMembers() // The change may still be in the log, and must not take effect during the next round.
 		return 0, false
 	}
 	return c.Commit(c.Size() - 1), true
