@@ -20,6 +20,7 @@ import (
 func TestLearnerMayVoteAfterItsOwnRequests(t *testing.T) {
 	var learner int
 	sc := scenario.Scenario{Name: "LearnerVotes", Replicas: 5, Run: func(c *cluster.Cluster) {
+		c.StopStalls() // Under raftcheck exact, a delayed lock would change the order of the last steps.
 		c.Commit(5)
 		first := c.CheckOneLeader()
 		learner = c.NextAfter(first, 1)
