@@ -142,14 +142,28 @@ func (m *model) appliedAt(leader, commit int) (index int) {
 	return m.appliedBy(leader, Entry{Index: commit, Term: math.MaxInt})
 }
 
-// haveDecodedChange reports whether the messages of a program have shown a committed membership change. Until then, the
-// rules assume that unsent entries are commands, because allowing for a change would weaken them for static clusters.
-func (c *configurations) haveDecodedChange() bool { return c.areDecoded && len(c.applied) > 1 }
+// ExpectRemoval records that a program is about to be asked to remove a server. Its leader may use the new
+// configuration before any message shows it.
+func (o *Observer) ExpectRemoval() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.checkPastInstants()
+	o.checker.expectRemoval()
+}
+
+func (c *Checker) expectRemoval() { c.models[0].members.expectsRemoval = true }
+
+// mayHaveUnsentChange reports whether a program has been asked to remove a server, or has committed a change.
+// Until then, the rules assume that unsent entries are commands, because allowing for a change would weaken them for
+// static clusters.
+func (c *configurations) mayHaveUnsentChange() bool {
+	return c.areDecoded && (c.expectsRemoval || len(c.applied) > 1)
+}
 
 // unsent returns the configurations that a leader may use before any message has shown their entry. Only the removal
 // of a voter from an even number makes a quorum smaller.
 func (c *configurations) unsent() (all []raftiface.Membership) {
-	if latest := c.latest().members; c.haveDecodedChange() && len(latest.Voters)%2 == 0 {
+	if latest := c.latest().members; c.mayHaveUnsentChange() && len(latest.Voters)%2 == 0 {
 		for _, voter := range latest.Voters {
 			all = append(all, latest.Without(voter))
 		}
@@ -160,7 +174,7 @@ func (c *configurations) unsent() (all []raftiface.Membership) {
 // mayHaveRemovedItself reports whether a server whose log ends with an entry may use a configuration without itself
 // that no message has shown. It must then have been the leader of that entry's term, and have an unsent entry.
 func (m *model) mayHaveRemovedItself(server int, last Entry) bool {
-	if !m.members.haveDecodedChange() {
+	if !m.members.mayHaveUnsentChange() {
 		return false
 	}
 

@@ -233,6 +233,7 @@ func (o *Operator) awaitStart(server int) {
 
 func (o *Operator) remove(server int) {
 	o.cluster.Servers[server].setMayExit(true)
+	o.sim.Observer().ExpectRemoval()
 	o.requestUntilDone(Leave, server)
 	o.sim.SetRetired(server, true)
 	o.cluster.removeMember(server)
