@@ -162,8 +162,8 @@ func (c *Checker) HasCommittedAll(leader int) bool {
 
 // HighestTerm returns the highest term that a replica has shown, had in a message, or accepted a request in.
 func (c *Checker) HighestTerm() (term int) {
-	for i, shown := range c.shown {
-		term = max(term, shown.Term, c.models[i].replicas[i].highest.term)
+	for _, m := range c.models {
+		term = max(term, m.highestTerm())
 	}
 	return term
 }

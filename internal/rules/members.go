@@ -340,7 +340,7 @@ func (m *model) recordConfiguration(e trace.Event) {
 	m.members.apply(configuration{index: e.Index, members: *e.Members, committedBy: m.highestTerm()})
 }
 
-// highestTerm is [Checker.HighestTerm] for one cluster.
+// highestTerm returns the highest term that a replica has shown, or that the messages of this cluster have had.
 func (m *model) highestTerm() (term int) {
 	for i, shown := range m.shown {
 		term = max(term, shown.Term, m.replicas[i].highest.term)
