@@ -22,13 +22,14 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 	strangerHasAsked := playRounds(c, askForUnknownCandidate)
 	learnerWasAsked := features.Learners && playRounds(c, askLearnerTwice)
 	newVoterHadRival := playRounds(c, rivalOfNewVoter)
-	playRounds(c, rivalOfLeavingLeader) // Many Rafts never campaign once they have appended their removal.
+	leaverWasTested := playRounds(c, rivalOfLeavingLeader)
 	stayerHadRival := playRounds(c, rivalAfterLostRemoval)
 	outgoingWereRivals := features.JointConsensus && playRounds(c, rivalsInJoint)
 
 	c.Require(strangerHasAsked, "no voter was asked by an unknown candidate and by its rival")
 	c.Require(learnerWasAsked || !features.Learners, "no learner was asked by two candidates in one term")
 	c.Require(newVoterHadRival, "no new voter was a candidate in the same term as another replica")
+	c.Require(leaverWasTested, "no leader that had appended its removal asked another candidate for its vote")
 	c.Require(stayerHadRival, "no replica whose removal was lost was a candidate in the same term as another")
 	c.Require(outgoingWereRivals || !features.JointConsensus, "no two outgoing voters were candidates in one term")
 }
@@ -100,16 +101,24 @@ func rivalOfNewVoter(c *cluster.Cluster) (reached bool) {
 	return exchangeRequests(c, newcomer, rival, committed)
 }
 
-// rivalOfLeavingLeader lets a former leader campaign that has appended its own removal.
+// rivalOfLeavingLeader lets a former leader campaign that has appended its own removal, and ask another candidate for
+// its vote. That rival asks in return only if it has not adopted the new configuration. Many Rafts never campaign after
+// their removal, so the round also counts if only the rival starts an election.
 func rivalOfLeavingLeader(c *cluster.Cluster) (reached bool) {
 	leader, committed := unheardLeader(c)
 	accepted := c.AskChange(leader, c.Members().Without(leader))
 	c.Sleep(c.Heartbeat())
 
 	rival := c.NextAfter(leader, 1)
+	term := c.Term(leader)
 	restartAsRivals(c, leader, rival)
-	exchanged := exchangeRequests(c, leader, rival, committed+1)
-	return accepted && exchanged
+	requests := awaitRivals(c, leader, rival, committed+1)
+	abstains := c.Term(leader) <= term && c.Term(rival) > term
+
+	hasAsked := deliverRequests(c, requests, leader, rival)
+	deliverRequests(c, requests, rival, leader)
+	endRivalry(c)
+	return accepted && (hasAsked || abstains)
 }
 
 // rivalAfterLostRemoval lets a former leader campaign whose removal has been overwritten. It does not restart, so it
