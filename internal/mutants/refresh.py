@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Updates the patches in internal/mutants/corpus and internal/mutants/variants after a change to raft/ or examples/kv/
+"""Updates the patches in corpus/, departures/ and variants/ after a change to raft/ or examples/kv/
 
 usage: internal/mutants/refresh.py REV [PATCH ...]
 
@@ -43,7 +43,7 @@ os.chdir(git('rev-parse', '--show-toplevel').strip())
 errors = []
 with tempfile.TemporaryDirectory() as tmp:
     os.environ['GIT_INDEX_FILE'] = tmp + '/index'
-    for patch in patches or sorted(glob.glob('internal/mutants/[cv]*/**/*.patch', recursive=True)):
+    for patch in patches or sorted(glob.glob('internal/mutants/[cdv]*/**/*.patch', recursive=True)):
         try:
             if refresh(patch, sys.argv[1]):
                 errors.append(f'{patch}: conflict')
