@@ -22,14 +22,14 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 	strangerHasAsked := playRounds(c, askForUnknownCandidate)
 	learnerWasAsked := features.Learners && playRounds(c, askLearnerTwice)
 	newVoterHadRival := playRounds(c, rivalOfNewVoter)
-	leaverWasTested := playRounds(c, rivalOfLeavingLeader)
+	leaverAskedIfAble := playRounds(c, rivalOfLeavingLeader)
 	stayerHadRival := playRounds(c, rivalAfterLostRemoval)
 	outgoingWereRivals := features.JointConsensus && playRounds(c, rivalsInJoint)
 
 	c.Require(strangerHasAsked, "no voter was asked by an unknown candidate and by its rival")
 	c.Require(learnerWasAsked || !features.Learners, "no learner was asked by two candidates in one term")
 	c.Require(newVoterHadRival, "no new voter was a candidate in the same term as another replica")
-	c.Require(leaverWasTested, "no leader that had appended its removal asked another candidate for its vote")
+	c.Require(leaverAskedIfAble, "no leader that had appended its removal asked another candidate for its vote")
 	c.Require(stayerHadRival, "no replica whose removal was lost was a candidate in the same term as another")
 	c.Require(outgoingWereRivals || !features.JointConsensus, "no two outgoing voters were candidates in one term")
 }
@@ -102,8 +102,10 @@ func rivalOfNewVoter(c *cluster.Cluster) (reached bool) {
 }
 
 // rivalOfLeavingLeader lets a former leader campaign that has appended its own removal, and ask another candidate for
-// its vote. That rival asks in return only if it has not adopted the new configuration. Many Rafts never campaign after
-// their removal, so the round also counts if only the rival starts an election.
+// its vote. That rival asks in return only if it has not adopted the new configuration.
+//
+// Some Rafts never campaign after their removal, and others transfer leadership before they append it. The round has
+// nothing to test for them, so it also counts if it observes either behavior.
 func rivalOfLeavingLeader(c *cluster.Cluster) (reached bool) {
 	leader, committed := unheardLeader(c)
 	accepted := c.AskChange(leader, c.Members().Without(leader))
@@ -111,6 +113,7 @@ func rivalOfLeavingLeader(c *cluster.Cluster) (reached bool) {
 
 	rival := c.NextAfter(leader, 1)
 	term := c.Term(leader)
+	hasTransferred := slices.ContainsFunc(c.Others(leader), func(other int) bool { return c.Term(other) > term })
 	restartAsRivals(c, leader, rival)
 	requests := awaitRivals(c, leader, rival, committed+1)
 	abstains := c.Term(leader) <= term && c.Term(rival) > term
@@ -118,7 +121,7 @@ func rivalOfLeavingLeader(c *cluster.Cluster) (reached bool) {
 	hasAsked := deliverRequests(c, requests, leader, rival)
 	deliverRequests(c, requests, rival, leader)
 	endRivalry(c)
-	return accepted && (hasAsked || abstains)
+	return accepted && (hasAsked || abstains || hasTransferred)
 }
 
 // rivalAfterLostRemoval lets a former leader campaign whose removal has been overwritten. It does not restart, so it
