@@ -160,14 +160,6 @@ func (c *Checker) HasCommittedAll(leader int) bool {
 	return r.committed > 0 && r.committed >= r.lastEntry.entry.Index
 }
 
-// HighestTerm returns the highest term that a replica has shown, had in a message, or accepted a request in.
-func (c *Checker) HighestTerm() (term int) {
-	for _, m := range c.models {
-		term = max(term, m.highestTerm())
-	}
-	return term
-}
-
 // RejectionsForTerm returns how many requests of a leader a follower has rejected in a row, if the last reply had a
 // later term than its request. Otherwise it returns 0.
 func (c *Checker) RejectionsForTerm(follower, leader int) int {

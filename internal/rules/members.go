@@ -280,7 +280,7 @@ func (c *Checker) trackChanges(e trace.Event) {
 		members.unmarkLost(e.At)
 	case trace.Applied:
 		if accepted := c.safety.command(e.Text).accepted; len(accepted) == 1 && accepted[0].Index == e.Index {
-			members.markLost(accepted[0], max(accepted[0].Term, c.HighestTerm()))
+			members.markLost(accepted[0], max(accepted[0].Term, c.models[0].highestTerm()))
 		}
 	}
 }
@@ -340,7 +340,7 @@ func (m *model) recordConfiguration(e trace.Event) {
 	m.members.apply(configuration{index: e.Index, members: *e.Members, committedBy: m.highestTerm()})
 }
 
-// highestTerm returns the highest term that a replica has shown, or that the messages of this cluster have had.
+// highestTerm returns the highest term that a replica has shown, had in a message, or accepted a request in.
 func (m *model) highestTerm() (term int) {
 	for i, shown := range m.shown {
 		term = max(term, shown.Term, m.replicas[i].highest.term)
