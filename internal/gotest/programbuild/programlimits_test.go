@@ -259,3 +259,20 @@ func TestSkippedFaultsAreNoEvidence(t *testing.T) {
 		require.Regexp(t, "a membership change was skipped", r.Hints)
 	})
 }
+
+// TestRequestedRemovalReachesTheChecker uses a store that cannot remove a server, so only the request can tell the
+// checker that one of the four voters may be gone.
+func TestRequestedRemovalReachesTheChecker(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
+	p := prepare(t, threeServers(""))
+	p.Leaves = true
+
+	static := storeRun{servers: 4, steps: func(c *programs.Programs) { c.Sleep(time.Second) }}.on(t, p)
+	require.Equal(t, []raftiface.Membership{raftiface.AllVoters(4)}, static.Rules.MembersFrom(0))
+
+	shrinking := storeRun{servers: 4, steps: func(c *programs.Programs) {
+		c.Remove(0)
+		c.Sleep(time.Second)
+	}}.on(t, p)
+	require.Contains(t, shrinking.Rules.MembersFrom(0), raftiface.AllVoters(4).Without(0))
+}
