@@ -161,7 +161,10 @@ func (c *catcher) catchesWithin(first, seeds int) bool {
 func (c *catcher) catches(scenario string, first, seeds int) bool {
 	r, _ := run(c.t, c.binary, c.patch, scenario, first, seeds,
 		"-raft.isolate", "-test.failfast", efficient(c.patch.isPerformanceBug()))
-	if r.Verdict() != results.Failed {
+	if verdict := r.Verdict(); verdict != results.Failed {
+		if verdict != results.Passed {
+			c.got = fmt.Sprintf("the verdict %q", verdict)
+		}
 		return false
 	}
 	c.failsDefaultRun = c.failsDefaultRun || seeds == defaultSeeds
