@@ -359,5 +359,14 @@ var Suite = scenario.Suite{
 			Needs: single,
 			Run:   oneVoteDuringChange,
 		},
+		{
+			Name:          "OneVoteAfterSnapshot",
+			Claim:         "A former leader has only one vote per term after a snapshot has replaced its removal.",
+			Paper:         "§5.2, §7, thesis §4.2.2",
+			Replicas:      5,
+			Needs:         raftiface.Features{Membership: true, Snapshots: true},
+			SnapshotEvery: lostRemovalSnapshotEvery,
+			Run:           oneVoteAfterSnapshot,
+		},
 	},
 }

@@ -15,10 +15,14 @@ import (
 // newcomer is the replica that is not a member at the start of oneVoteDuringChange.
 const newcomer = 4
 
+// lostRemovalSnapshotEvery is the snapshot interval of oneVoteAfterSnapshot, in indexes.
+const lostRemovalSnapshotEvery = 4
+
 // oneVoteDuringChange offers a second vote to replicas that have missed an addition or a promotion, to a voter that has
 // just joined, and to voters whose removal is uncommitted or lost.
 func oneVoteDuringChange(c *cluster.Cluster) {
 	features := c.Features()
+	nonMemberAskedIfAdded := playRounds(c, askNonMemberTwice)
 	strangerHasAsked := playRounds(c, askForUnknownCandidate)
 	learnerWasAsked := features.Learners && playRounds(c, askLearnerTwice)
 	newVoterHadRival := playRounds(c, rivalOfNewVoter)
@@ -26,12 +30,21 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 	stayerHadRival := playRounds(c, rivalAfterLostRemoval)
 	outgoingWereRivals := features.JointConsensus && playRounds(c, rivalsInJoint)
 
+	c.Require(nonMemberAskedIfAdded, "no replica that had missed its own addition was asked by two candidates")
 	c.Require(strangerHasAsked, "no voter was asked by an unknown candidate and by its rival")
 	c.Require(learnerWasAsked || !features.Learners, "no learner was asked by two candidates in one term")
 	c.Require(newVoterHadRival, "no new voter was a candidate in the same term as another replica")
 	c.Require(leaverAskedIfAble, "no leader that had appended its removal asked another candidate for its vote")
 	c.Require(stayerHadRival, "no replica whose removal was lost was a candidate in the same term as another")
 	c.Require(outgoingWereRivals || !features.JointConsensus, "no two outgoing voters were candidates in one term")
+}
+
+// oneVoteAfterSnapshot offers a second vote to a former leader whose removal was lost when it installed a snapshot.
+func oneVoteAfterSnapshot(c *cluster.Cluster) {
+	missed := 2*lostRemovalSnapshotEvery + c.TrailingEntriesToMiss()
+	hadRival := playRounds(c, func(c *cluster.Cluster) bool { return loseRemovalAndCampaign(c, missed) })
+	c.Require(hadRival, "no replica whose removal was lost was a candidate in the same term as another")
+	c.RequireInstall()
 }
 
 // playRounds plays a round several times, because an unexpected timeout may spoil it. It reports whether the round has
@@ -46,6 +59,21 @@ func playRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (reached bool
 		})
 	}
 	return reached
+}
+
+// askNonMemberTwice adds a disconnected replica, which is then asked twice. It starts with an empty disk, because a
+// removed replica may never learn of its removal.
+//
+// Some leaders add a voter only after it has caught up. The round has nothing to test for them, so it counts.
+func askNonMemberTwice(c *cluster.Cluster) (reached bool) {
+	const first, second = 0, 1
+	c.Remove(newcomer)
+	c.Crash(newcomer)
+	c.Wipe(newcomer)
+	c.Restart(newcomer)
+
+	added, ok := addVoterWithout(c, newcomer)
+	return !ok || askTwice(c, newcomer, first, second, added)
 }
 
 // askForUnknownCandidate adds a voter while another one is disconnected. That one is then asked twice, first by the
@@ -124,15 +152,20 @@ func rivalOfLeavingLeader(c *cluster.Cluster) (reached bool) {
 	return accepted && (hasAsked || abstains || hasTransferred)
 }
 
-// rivalAfterLostRemoval lets a former leader campaign whose removal has been overwritten. It does not restart, so it
-// keeps whatever it has concluded from that entry.
-func rivalAfterLostRemoval(c *cluster.Cluster) (reached bool) {
+// rivalAfterLostRemoval lets a former leader campaign whose removal has been overwritten.
+func rivalAfterLostRemoval(c *cluster.Cluster) (reached bool) { return loseRemovalAndCampaign(c, 1) }
+
+// loseRemovalAndCampaign lets a disconnected leader append its own removal and miss some commands. It then catches up,
+// and campaigns against a rival. It does not restart, so it keeps whatever it has concluded from the lost entry.
+func loseRemovalAndCampaign(c *cluster.Cluster, missed int) (reached bool) {
 	c.Change(raftiface.AllVoters(c.Size()))
 	c.CommitOnMembers()
 	former := c.CheckOneLeader()
 	c.Disconnect(former)
 	accepted := c.AskChange(former, c.Members().Without(former))
-	c.Commit(c.Size() - 1)
+	for range missed {
+		c.Commit(c.Size() - 1)
+	}
 	c.Connect(former)
 	committed := c.CommitOnMembers()
 
