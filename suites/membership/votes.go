@@ -68,12 +68,17 @@ func playRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (reached bool
 func askNonMemberTwice(c *cluster.Cluster) (reached bool) {
 	const first, second = 0, 1
 	c.Remove(newcomer)
+	c.Disconnect(newcomer) // Until it is added again, a leader may rely on the entries that it has acknowledged.
 	c.Crash(newcomer)
 	c.Wipe(newcomer)
 	c.Restart(newcomer)
 
 	added, ok := addVoterWithout(c, newcomer)
-	return !ok || askTwice(c, newcomer, first, second, added)
+	if !ok {
+		c.Join(newcomer) // The leader may still be adding it, and the next round must only wipe a removed replica.
+		return true
+	}
+	return askTwice(c, newcomer, first, second, added)
 }
 
 // askForUnknownCandidate adds a voter while another one is disconnected. That one is then asked twice, first by the
