@@ -156,11 +156,12 @@ func TestUnusablePrograms(t *testing.T) {
 		require.Contains(t, stderr, "raftcheck run: ")
 		require.Contains(t, stderr, c.says)
 	}
-	exit, stdout, stderr := command(t, append([]string{"-run", "membership/On", "-o", t.TempDir()}, allLead...)...)
+	flags := []string{"-run", "membership/OneByOne", "-o", t.TempDir()}
+	exit, stdout, stderr := command(t, append(flags, allLead...)...)
 	require.Equal(t, cli.NotChecked, exit, stderr)
-	require.Regexp(t, `\nnot checked: 0 of 0 scenarios passed, \d+ skipped \(missing: Membership\)\n$`, stdout)
+	require.Regexp(t, `\nnot checked: 0 of 0 scenarios passed, 1 skipped \(missing: Membership\)\n$`, stdout)
 
-	flags := []string{"-run", "InitialElection|membership/", "-o", t.TempDir()}
+	flags = []string{"-run", "InitialElection|membership/", "-o", t.TempDir()}
 	exit, stdout, _ = command(t, append(flags, example(t)...)...)
 	require.Equal(t, cli.NotChecked, exit, stdout)
 	require.Contains(t, stdout, "-run membership/: none of the matching scenarios was checked\n")
