@@ -57,6 +57,8 @@ type Checker struct {
 
 	config         Config
 	shown          []State        // by replica, the latest result of GetState
+	isNew          []bool         // by replica, whether GetState has not returned since its start
+	firstStates    []trace.Event  // the first result of GetState after each start, which the trace omits if unchanged
 	firstMessageAt time.Duration  // when the first message was sent
 	lastFaultAt    time.Duration  // the time of the latest fault, or of the end of a goroutine's delay
 	safety         *safetyChecker // nil for a service
@@ -73,6 +75,7 @@ type Checker struct {
 
 func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
+	c.isNew = make([]bool, config.Replicas)
 	c.isolatedTerms = make([]int, config.Replicas)
 	c.progress = newReplicationProgress(config.Replicas)
 	c.repetitions = repetitions{}
@@ -107,9 +110,7 @@ func (c *Checker) inSameCluster(a, b int) bool { return c.models[a] == c.models[
 // checkNow checks what a replica returns or applies. It must be called at once, with all events in the order in which
 // they happen. If the event is the first violation of the run, checkNow returns it, and otherwise nil.
 func (c *Checker) checkNow(e trace.Event) *Violation {
-	if e.Kind == trace.Shown {
-		c.shown[e.From] = State{Term: e.Term, Leader: e.Leader}
-	}
+	c.recordState(e)
 	if c.safety == nil || c.Violation != nil {
 		return nil
 	}
@@ -119,6 +120,20 @@ func (c *Checker) checkNow(e trace.Event) *Violation {
 	}
 	c.Violation = c.safety.first
 	return c.Violation
+}
+
+// recordState keeps the latest result of GetState for each replica, and the first one after each start.
+func (c *Checker) recordState(e trace.Event) {
+	switch e.Kind {
+	case trace.Booted:
+		c.isNew[e.From] = true
+	case trace.Shown:
+		c.shown[e.From] = State{Term: e.Term, Leader: e.Leader}
+		if c.isNew[e.From] {
+			c.isNew[e.From] = false
+			c.firstStates = append(c.firstStates, e)
+		}
+	}
 }
 
 // FirstMessage returns the time of the first message, which is a request for votes, or 0.

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"slices"
-	"time"
 
 	"github.com/raftcheck/raftcheck/internal/fields"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -271,9 +270,6 @@ func heartbeatOutlastsTimeout(v *failureTrace) bool {
 	return false
 }
 
-// firstPoll is how long after a start the monitor has normally asked a replica for its term.
-const firstPoll = 50 * time.Millisecond
-
 // forgetsLedTerm detects [raftiface.FactForgetsLedTerm] at the last restart of a replica that is involved.
 func forgetsLedTerm(v *failureTrace) bool {
 	return slices.ContainsFunc(v.InvolvedReplicas(), func(replica int) bool {
@@ -288,9 +284,29 @@ func forgetsLedTerm(v *failureTrace) bool {
 				applied = e.Index
 			}
 		}
-		restarted := v.StatusAt(min(v.now, v.booted[replica]+firstPoll))[replica]
-		return restarted.Term < led && applied <= v.logEndBefore(replica, led)
+		return v.restoredTerm(replica) < led && applied <= v.logEndBefore(replica, led)
 	})
+}
+
+// restoredTerm returns the highest term that a replica has revealed from its last start until its first result of
+// GetState, which an injected delay can postpone. If GetState has not returned, it returns the term before the crash.
+func (v *failureTrace) restoredTerm(replica int) int {
+	i := slices.IndexFunc(v.Rules.firstStates, func(e trace.Event) bool {
+		return e.From == replica && v.booted[replica] <= e.At && e.At <= v.now
+	})
+	if i < 0 {
+		return v.status[replica].Term
+	}
+
+	first := v.Rules.firstStates[i]
+	calledAt := first.Since // A delayed call may return a term that is older than the messages sent meanwhile.
+	term := first.Term
+	for _, e := range v.past {
+		if e.From == replica && v.booted[replica] < e.At && e.At < calledAt {
+			term = max(term, termShownBy(e))
+		}
+	}
+	return term
 }
 
 // termLedIn returns the term in which an event shows its replica as leader, or 0.

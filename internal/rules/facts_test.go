@@ -206,6 +206,38 @@ func TestFactsNeedTheirMechanism(t *testing.T) {
 	}
 }
 
+func TestLedTermMustBeLostInTheRestart(t *testing.T) {
+	const leader, ledTerm = 0, 1
+	for name, test := range map[string]struct {
+		afterRestart func(s *script)
+		want         bool
+	}{
+		"restarts in an earlier term": {want: true, afterRestart: func(s *script) { s.showState(leader, 0, false) }},
+		"shows the earlier term late": {want: true, afterRestart: func(s *script) {
+			s.at += time.Second
+			s.showState(leader, 0, false)
+		}},
+		"loses the term after GetState": {afterRestart: func(s *script) {
+			s.showState(leader, ledTerm, false)
+			s.showState(leader, 0, false)
+		}},
+		"loses the term after a reply": {afterRestart: func(s *script) {
+			s.request(2, leader, requestVote(ledTerm, Entry{}), no(ledTerm))
+			s.showState(leader, 0, false)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := elected()
+			s.showState(leader, ledTerm, true)
+			s.showState(leader, ledTerm, false)
+			s.restart(leader)
+			test.afterRestart(s)
+			kinds := s.failing(TermMonotonicity).ExplainMechanisms().Kinds
+			require.Equal(t, test.want, slices.Contains(kinds, raftiface.FactForgetsLedTerm))
+		})
+	}
+}
+
 func TestRejectionMustBeJustified(t *testing.T) {
 	explain := func(prev Entry) []raftiface.FactKind {
 		s := elected()
