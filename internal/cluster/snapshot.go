@@ -112,6 +112,18 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 	}
 }
 
+// Installed returns the index of the latest snapshot that a replica has delivered on its apply channel since its start.
+// It is 0 if there is none, or if the replica is down.
+func (c *Cluster) Installed(replica int) int {
+	r := c.running(replica)
+	if r == nil {
+		return 0
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.installed
+}
+
 // maxTrailingToMiss keeps a scenario within its time limits. A production setting can be ten thousand entries.
 const maxTrailingToMiss = 100
 

@@ -22,11 +22,11 @@ const lostRemovalSnapshotEvery = 4
 // just joined, and to voters whose removal is uncommitted or lost.
 func oneVoteDuringChange(c *cluster.Cluster) {
 	features := c.Features()
-	nonMemberAskedIfAdded := playRounds(c, askNonMemberTwice)
+	nonMemberAskedIfAdded := playAvoidableRounds(c, askNonMemberTwice)
 	strangerHasAsked := playRounds(c, askForUnknownCandidate)
 	learnerWasAsked := features.Learners && playRounds(c, askLearnerTwice)
 	newVoterHadRival := playRounds(c, rivalOfNewVoter)
-	leaverAskedIfAble := playRounds(c, rivalOfLeavingLeader)
+	leaverAskedIfAble := playAvoidableRounds(c, rivalOfLeavingLeader)
 	stayerHadRival := playRounds(c, rivalAfterLostRemoval)
 	outgoingWereRivals := features.JointConsensus && playRounds(c, rivalsInJoint)
 
@@ -41,10 +41,9 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 
 // oneVoteAfterSnapshot offers a second vote to a former leader whose removal was lost when it installed a snapshot.
 func oneVoteAfterSnapshot(c *cluster.Cluster) {
-	missed := 2*lostRemovalSnapshotEvery + c.TrailingEntriesToMiss()
-	hadRival := playRounds(c, func(c *cluster.Cluster) bool { return loseRemovalAndCampaign(c, missed) })
-	c.Require(hadRival, "no replica whose removal was lost was a candidate in the same term as another")
+	hadRival := playRounds(c, rivalAfterSnapshot)
 	c.RequireInstall()
+	c.Require(hadRival, "no replica whose removal a snapshot had replaced was a candidate in the same term as another")
 }
 
 // playRounds plays a round several times, because an unexpected timeout may spoil it. It reports whether the round has
@@ -61,11 +60,23 @@ func playRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (reached bool
 	return reached
 }
 
+// playAvoidableRounds is [playRounds] for a target state that some Rafts avoid by design, so that there is nothing to
+// test. A spoiled round can look the same, so it takes every round to show that the Raft is one of them.
+func playAvoidableRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (reached, avoided bool)) (ok bool) {
+	alwaysAvoided := true
+	everReached := playRounds(c, func(c *cluster.Cluster) bool {
+		reached, avoided := round(c)
+		alwaysAvoided = alwaysAvoided && avoided
+		return reached
+	})
+	return everReached || alwaysAvoided
+}
+
 // askNonMemberTwice adds a disconnected replica, which is then asked twice. It starts with an empty disk, because a
 // removed replica may never learn of its removal.
 //
-// Some leaders add a voter only after it has caught up. The round has nothing to test for them, so it counts.
-func askNonMemberTwice(c *cluster.Cluster) (reached bool) {
+// A Raft avoids this state if its leaders add a voter only after it has caught up.
+func askNonMemberTwice(c *cluster.Cluster) (reached, avoided bool) {
 	const first, second = 0, 1
 	c.Remove(newcomer)
 	c.Disconnect(newcomer) // Until it is added again, a leader may rely on the entries that it has acknowledged.
@@ -76,9 +87,9 @@ func askNonMemberTwice(c *cluster.Cluster) (reached bool) {
 	added, ok := addVoterWithout(c, newcomer)
 	if !ok {
 		c.Join(newcomer) // The leader may still be adding it, and the next round must only wipe a removed replica.
-		return true
+		return false, true
 	}
-	return askTwice(c, newcomer, first, second, added)
+	return askTwice(c, newcomer, first, second, added), false
 }
 
 // askForUnknownCandidate adds a voter while another one is disconnected. That one is then asked twice, first by the
@@ -137,9 +148,8 @@ func rivalOfNewVoter(c *cluster.Cluster) (reached bool) {
 // rivalOfLeavingLeader lets a former leader campaign that has appended its own removal, and ask another candidate for
 // its vote. That rival asks in return only if it has not adopted the new configuration.
 //
-// Some Rafts never campaign after their removal, and others transfer leadership before they append it. The round has
-// nothing to test for them, so it also counts if it observes either behavior.
-func rivalOfLeavingLeader(c *cluster.Cluster) (reached bool) {
+// A Raft avoids this state if it never campaigns after its removal, or transfers leadership before it appends it.
+func rivalOfLeavingLeader(c *cluster.Cluster) (reached, avoided bool) {
 	leader, committed := unheardLeader(c)
 	accepted := c.AskChange(leader, c.Members().Without(leader))
 	c.Sleep(c.Heartbeat())
@@ -154,34 +164,49 @@ func rivalOfLeavingLeader(c *cluster.Cluster) (reached bool) {
 	hasAsked := deliverRequests(c, requests, leader, rival)
 	deliverRequests(c, requests, rival, leader)
 	endRivalry(c)
-	return accepted && (hasAsked || abstains || hasTransferred)
+	return accepted && hasAsked, accepted && (abstains || hasTransferred)
 }
 
 // rivalAfterLostRemoval lets a former leader campaign whose removal has been overwritten.
-func rivalAfterLostRemoval(c *cluster.Cluster) (reached bool) { return loseRemovalAndCampaign(c, 1) }
+func rivalAfterLostRemoval(c *cluster.Cluster) (reached bool) {
+	former, committed, accepted := loseRemoval(c, 1)
+	return accepted && campaignWithoutRestart(c, former, committed)
+}
 
-// loseRemovalAndCampaign lets a disconnected leader append its own removal and miss some commands. It then catches up,
-// and campaigns against a rival. It does not restart, so it keeps whatever it has concluded from the lost entry.
-func loseRemovalAndCampaign(c *cluster.Cluster, missed int) (reached bool) {
+// rivalAfterSnapshot lets a former leader campaign whose removal has been replaced by a snapshot.
+func rivalAfterSnapshot(c *cluster.Cluster) (reached bool) {
+	before := c.CommitOnMembers()
+	former, committed, accepted := loseRemoval(c, 2*lostRemovalSnapshotEvery+c.TrailingEntriesToMiss())
+	hasInstalled := c.Installed(former) > before
+	return accepted && campaignWithoutRestart(c, former, committed) && hasInstalled
+}
+
+// loseRemoval asks a disconnected leader to remove itself, and lets it miss some commands and then catch up. It returns
+// that former leader, the index of the last command, and whether the request was accepted.
+func loseRemoval(c *cluster.Cluster, missed int) (former, committed int, accepted bool) {
 	c.Change(raftiface.AllVoters(c.Size()))
 	c.CommitOnMembers()
-	former := c.CheckOneLeader()
+	former = c.CheckOneLeader()
 	c.Disconnect(former)
-	accepted := c.AskChange(former, c.Members().Without(former))
+	accepted = c.AskChange(former, c.Members().Without(former))
 	for range missed {
 		c.Commit(c.Size() - 1)
 	}
 	c.Connect(former)
-	committed := c.CommitOnMembers()
+	return former, c.CommitOnMembers(), accepted
+}
 
+// campaignWithoutRestart lets a follower campaign against a rival, and reports whether they exchange requests with logs
+// that reach an index. Only the leader restarts, so the follower keeps whatever it has concluded from a lost entry.
+func campaignWithoutRestart(c *cluster.Cluster, follower, index int) (reached bool) {
 	leader := c.CheckOneLeader()
-	if !accepted || leader == former {
+	if leader == follower {
 		return false
 	}
-	rival := c.Others(former, leader)[0]
-	holdElections(c, former, rival)
+	rival := c.Others(follower, leader)[0]
+	holdElections(c, follower, rival)
 	c.Reboot(leader)
-	return exchangeRequests(c, former, rival, committed)
+	return exchangeRequests(c, follower, rival, index)
 }
 
 // rivalsInJoint lets two replicas campaign that are only outgoing voters of an uncommitted joint configuration.
