@@ -57,7 +57,7 @@ type Checker struct {
 
 	config         Config
 	shown          []State        // by replica, the latest result of GetState
-	isNew          []bool         // by replica, whether GetState has not returned since its start
+	awaitsState    []bool         // by replica, whether GetState has not returned since its start
 	firstStates    []trace.Event  // the first result of GetState after each start, which the trace omits if unchanged
 	firstMessageAt time.Duration  // when the first message was sent
 	lastFaultAt    time.Duration  // the time of the latest fault, or of the end of a goroutine's delay
@@ -75,7 +75,7 @@ type Checker struct {
 
 func newChecker(config Config) *Checker {
 	c := &Checker{config: config, shown: make([]State, config.Replicas)}
-	c.isNew = make([]bool, config.Replicas)
+	c.awaitsState = make([]bool, config.Replicas)
 	c.isolatedTerms = make([]int, config.Replicas)
 	c.progress = newReplicationProgress(config.Replicas)
 	c.repetitions = repetitions{}
@@ -126,11 +126,11 @@ func (c *Checker) checkNow(e trace.Event) *Violation {
 func (c *Checker) recordState(e trace.Event) {
 	switch e.Kind {
 	case trace.Booted:
-		c.isNew[e.From] = true
+		c.awaitsState[e.From] = true
 	case trace.Shown:
 		c.shown[e.From] = State{Term: e.Term, Leader: e.Leader}
-		if c.isNew[e.From] {
-			c.isNew[e.From] = false
+		if c.awaitsState[e.From] {
+			c.awaitsState[e.From] = false
 			c.firstStates = append(c.firstStates, e)
 		}
 	}

@@ -284,29 +284,30 @@ func forgetsLedTerm(v *failureTrace) bool {
 				applied = e.Index
 			}
 		}
-		return v.restoredTerm(replica) < led && applied <= v.logEndBefore(replica, led)
+		restored, isKnown := v.restoredTerm(replica)
+		return isKnown && restored < led && applied <= v.logEndBefore(replica, led)
 	})
 }
 
 // restoredTerm returns the highest term that a replica has revealed from its last start until its first result of
-// GetState, which an injected delay can postpone. If GetState has not returned, it returns the term before the crash.
-func (v *failureTrace) restoredTerm(replica int) int {
+// GetState, which an injected delay can postpone. The term is unknown if it has revealed none before the failure.
+func (v *failureTrace) restoredTerm(replica int) (term int, isKnown bool) {
+	// A wrong result is a failure at the time of the call, so the result itself can come after the failure.
 	i := slices.IndexFunc(v.Rules.firstStates, func(e trace.Event) bool {
-		return e.From == replica && v.booted[replica] <= e.At && e.At <= v.now
+		return e.From == replica && v.booted[replica] <= e.At && e.Since <= v.now
 	})
-	if i < 0 {
-		return v.status[replica].Term
+	calledAt := never // A delayed call may return a term that is older than the messages sent meanwhile.
+	if i >= 0 {
+		calledAt = v.Rules.firstStates[i].Since
+		term = v.Rules.firstStates[i].Term
 	}
 
-	first := v.Rules.firstStates[i]
-	calledAt := first.Since // A delayed call may return a term that is older than the messages sent meanwhile.
-	term := first.Term
 	for _, e := range v.past {
 		if e.From == replica && v.booted[replica] < e.At && e.At < calledAt {
 			term = max(term, termShownBy(e))
 		}
 	}
-	return term
+	return term, i >= 0 || term > 0
 }
 
 // termLedIn returns the term in which an event shows its replica as leader, or 0.

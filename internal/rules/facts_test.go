@@ -217,6 +217,10 @@ func TestLedTermMustBeLostInTheRestart(t *testing.T) {
 			s.at += time.Second
 			s.showState(leader, 0, false)
 		}},
+		"returns the earlier term slowly": {want: true, afterRestart: func(s *script) {
+			s.showState(leader, 0, false)
+			s.events[len(s.events)-1].At += time.Second // The failure has the time of the call.
+		}},
 		"loses the term after GetState": {afterRestart: func(s *script) {
 			s.showState(leader, ledTerm, false)
 			s.showState(leader, 0, false)
@@ -236,6 +240,35 @@ func TestLedTermMustBeLostInTheRestart(t *testing.T) {
 			require.Equal(t, test.want, slices.Contains(kinds, raftiface.FactForgetsLedTerm))
 		})
 	}
+}
+
+func TestLedTermBeforeGetStateReturns(t *testing.T) {
+	const leader, ledTerm = 0, 2
+	restarted := func(hasShownTerm bool) *script {
+		s := &script{saves: map[int]int{}}
+		s.elect(leader, ledTerm, Entry{}, 1, 3)
+		s.request(leader, 1, bareHeartbeat(ledTerm), yes(ledTerm))
+		if hasShownTerm {
+			s.showState(leader, ledTerm, true)
+		}
+		s.restart(leader)
+		return s
+	}
+
+	t.Run("campaigns in an earlier term", func(t *testing.T) {
+		s := restarted(true)
+		s.add(trace.Sent, leader, 1, requestVote(ledTerm-1, Entry{}))
+		require.Contains(t, s.failing(TermMonotonicity).ExplainMechanisms().Kinds, raftiface.FactForgetsLedTerm)
+	})
+	t.Run("votes twice in a later term", func(t *testing.T) {
+		s := restarted(false)
+		s.request(2, leader, requestVote(ledTerm+1, Entry{}), yes(ledTerm+1))
+		s.request(4, leader, requestVote(ledTerm+1, Entry{}), yes(ledTerm+1))
+		r := s.failing(OneVote)
+		r.Failure.At = r.Rules.First.Event.At
+		require.Equal(t, []int{leader}, r.InvolvedReplicas())
+		require.NotContains(t, r.ExplainMechanisms().Kinds, raftiface.FactForgetsLedTerm)
+	})
 }
 
 func TestRejectionMustBeJustified(t *testing.T) {
