@@ -43,7 +43,7 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 func oneVoteAfterSnapshot(c *cluster.Cluster) {
 	hadRival := playRounds(c, rivalAfterSnapshot)
 	c.RequireInstall()
-	c.Require(hadRival, "no replica whose removal a snapshot had replaced was a candidate in the same term as another")
+	c.Require(hadRival, "no replica that had lost its removal to a snapshot was a candidate with a rival")
 }
 
 // playRounds plays a round several times, because an unexpected timeout may spoil it. It reports whether the round has
@@ -61,7 +61,7 @@ func playRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (reached bool
 }
 
 // playAvoidableRounds is [playRounds] for a target state that some Rafts avoid by design, so that there is nothing to
-// test. A spoiled round can look the same, so it takes every round to show that the Raft is one of them.
+// test. A spoiled round can look the same, so the state counts as avoided only if every round avoids it.
 func playAvoidableRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (reached, avoided bool)) (ok bool) {
 	alwaysAvoided := true
 	everReached := playRounds(c, func(c *cluster.Cluster) bool {
@@ -177,8 +177,12 @@ func rivalAfterLostRemoval(c *cluster.Cluster) (reached bool) {
 func rivalAfterSnapshot(c *cluster.Cluster) (reached bool) {
 	before := c.CommitOnMembers()
 	former, committed, accepted := loseRemoval(c, 2*lostRemovalSnapshotEvery+c.TrailingEntriesToMiss())
+	if !accepted {
+		return false
+	}
 	hasInstalled := c.Installed(former) > before
-	return accepted && campaignWithoutRestart(c, former, committed) && hasInstalled
+	hadRival := campaignWithoutRestart(c, former, committed)
+	return hasInstalled && hadRival
 }
 
 // loseRemoval asks a disconnected leader to remove itself, and lets it miss some commands and then catch up. It returns
