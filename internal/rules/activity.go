@@ -47,6 +47,9 @@ type election struct {
 	refused  []int         // the replicas that refused their vote
 	lateVote int           // the term of the last vote for an earlier election that has arrived since, or 0
 	lateAck  int           // the term of the last acknowledgement from an earlier term that has arrived since, or 0
+
+	// isLogSent means that messages have shown all of the candidate's log, so it cannot use an unsent configuration.
+	isLogSent bool
 }
 
 // A peerActivity records how a replica has treated one of its peers.

@@ -168,6 +168,9 @@ func (m *model) missingVotes(replica, term int) string {
 	}
 
 	configurations := m.members.possibleInElection(term, r.appliedAtElection(term))
+	if e := r.lastElection; e.term == term && e.isLogSent {
+		configurations = m.members.observedFrom(e.applied)
+	}
 	hasVoted := func(voter int) bool { return slices.Contains(voters, voter) }
 	if isQuorumOfAny(configurations, hasVoted) {
 		return ""

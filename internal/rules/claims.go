@@ -178,10 +178,11 @@ func (m *model) recordVoteRequest(s sentMessage) {
 	if s.Term > r.lastElection.term {
 		r.previousElection = r.lastElection
 		r.lastElection = election{
-			at:      s.event.At,
-			term:    s.Term,
-			applied: m.appliedBy(s.from, s.Last),
-			last:    s.Last.Index,
+			at:        s.event.At,
+			term:      s.Term,
+			applied:   m.appliedBy(s.from, s.Last),
+			last:      s.Last.Index,
+			isLogSent: m.members.areDecoded && s.Last != Entry{} && !m.mayHaveUnsentEntry(s.from, s.Last),
 		}
 	}
 }

@@ -45,7 +45,7 @@
 // the entry. A pre-vote has no such effect.
 //
 // Saved bytes are opaque, so the model only counts saves. The sockets of a whole program reveal less than RPCs do; see
-// wire.go.
+// wire.go and unsent.go.
 //
 // Once a message is unreadable, only the rules that find a contradiction between two messages continue (unread.go). The
 // rest argue from the absence of a message, and could raise a false alarm. [Checker.IncompleteRules] lists the affected

@@ -21,8 +21,8 @@ type configurations struct {
 	// areDecoded means that the configurations come from the entries in messages (wire.go). Then a committed one counts
 	// as applied.
 	areDecoded bool
-	// expectsRemoval means that a program has been asked to remove a server; see [Observer.ExpectRemoval].
-	expectsRemoval bool
+	// joining and leaving are the servers that a program has been asked to add and to remove; see unsent.go.
+	joining, leaving []int
 }
 
 type configuration struct {

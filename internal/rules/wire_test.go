@@ -121,35 +121,6 @@ func TestLeaderOfAProgramMayUseARemovalBeforeItSendsIt(t *testing.T) {
 	requireRule(t, "", s.checkDecoded(voters(0), trace.Decoded{}))
 }
 
-// TestFirstChangeOfAProgramMayBeUnsent lets the leader of four servers act as if it had appended a removal. That is
-// only possible once the program has been asked for one.
-func TestFirstChangeOfAProgramMayBeUnsent(t *testing.T) {
-	for rule, act := range map[Property]func(*script){
-		OneVote: func(s *script) {
-			s.request(0, 2, requestVote(2, entry(2, 1)), nil)
-			s.elect(2, 2, entry(2, 1), 0)
-		},
-		CommitQuorum: func(s *script) {
-			s.request(0, 3, appendEntries(1, entry(1, 1), 1, 1), yes(1))
-			s.request(0, 1, appendEntries(1, entry(1, 1), 2), nil)
-		},
-	} {
-		t.Run(string(rule), func(t *testing.T) {
-			s := &script{saves: map[int]int{}}
-			s.elect(0, 1, Entry{}, 1, 2)
-			for follower := 1; follower < 4; follower++ {
-				s.request(0, follower, appendEntries(1, Entry{}, 0, 1), yes(1))
-			}
-			act(s)
-			requireRule(t, rule, s.checkDecoded(raftiface.AllVoters(4), trace.Decoded{}))
-
-			asked := newProgramChecker(raftiface.AllVoters(4))
-			asked.expectRemoval()
-			requireRule(t, "", s.checkDecodedWith(asked, trace.Decoded{}))
-		})
-	}
-}
-
 // TestServerThatHasJoinedHasOneVote lets server 2 request votes, and vote for server 0. It is a voter from index 3 on.
 func TestServerThatHasJoinedHasOneVote(t *testing.T) {
 	for index, want := range map[int]Property{2: "", 3: OneVote} {

@@ -189,6 +189,7 @@ func (o *Operator) skip(action string, server int) {
 
 func (o *Operator) add(server int) {
 	o.markChanging()
+	o.sim.Observer().ExpectAddition(server)
 	o.cluster.addMember(server)
 	o.startWithEmptyDisk(server)
 
@@ -233,7 +234,7 @@ func (o *Operator) awaitStart(server int) {
 
 func (o *Operator) remove(server int) {
 	o.cluster.Servers[server].setMayExit(true)
-	o.sim.Observer().ExpectRemoval()
+	o.sim.Observer().ExpectRemoval(server)
 	o.requestUntilDone(Leave, server)
 	o.sim.SetRetired(server, true)
 	o.cluster.removeMember(server)

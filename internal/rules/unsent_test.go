@@ -1,0 +1,90 @@
+package rules
+
+import (
+	"testing"
+
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// static returns a script in which server 0 leads term 1 of a program that has had no membership change, and has
+// committed one entry.
+func static(size int) *script {
+	followers := raftiface.AllVoters(size).Voters[1:]
+	s := &script{saves: map[int]int{}}
+	s.elect(0, 1, Entry{}, followers...)
+	for _, follower := range followers {
+		s.request(0, follower, appendEntries(1, Entry{}, 0, 1), yes(1))
+	}
+	s.request(0, 1, appendEntries(1, entry(1, 1), 1), yes(1))
+	return s
+}
+
+func TestUnsentChangeOfAProgram(t *testing.T) {
+	votesForRival := func(s *script) {
+		s.request(0, 2, requestVote(2, entry(2, 1)), nil)
+		s.elect(2, 2, entry(2, 1), 0)
+	}
+	commitsWithServer3 := func(s *script) {
+		s.request(0, 3, appendEntries(1, entry(1, 1), 1, 1), yes(1))
+		s.request(0, 1, appendEntries(1, entry(1, 1), 2), nil)
+	}
+	// leadsAgain elects server 0 in term 2 with an unsent entry at an index. Its no-op reaches no follower's log.
+	leadsAgain := func(index int, voters ...int) func(*script) {
+		return func(s *script) {
+			s.restart(0)
+			s.elect(0, 2, entry(index, 1), voters...)
+			s.request(0, voters[0], appendEntries(2, entry(index, 1), 0, 2), no(2))
+		}
+	}
+	leadsThirdTerm := func(s *script) {
+		s.restart(0)
+		s.elect(0, 3, entry(3, 2), 1)
+		s.request(0, 1, appendEntries(3, entry(3, 2), 0, 3), no(3))
+	}
+	followerLeads := func(s *script) {
+		s.elect(1, 2, entry(1, 1), 2)
+		s.request(1, 2, appendEntries(2, entry(1, 1), 1, 2), yes(2))
+	}
+	replicatesAddition := func(s *script) {
+		s.request(0, 3, appendEntries(1, Entry{}, 1, 1), yes(1))
+		s.request(0, 1, configuring(2, 1, 0, 1, 2, 3), yes(1))
+		s.request(0, 3, configuring(2, 1, 0, 1, 2, 3), yes(1))
+	}
+
+	for _, c := range []struct {
+		name             string
+		size             int
+		joining, leaving []int
+		steps            steps
+		want             Property
+	}{
+		{"a leaving leader votes for a rival", 4, nil, []int{0}, steps{votesForRival}, ""},
+		{"a leader votes for a rival while another leaves", 4, nil, []int{2}, steps{votesForRival}, OneVote},
+		{"a leader votes for a rival without a change", 4, nil, nil, steps{votesForRival}, OneVote},
+
+		{"two of the remaining three commit", 4, nil, []int{2}, steps{commitsWithServer3}, ""},
+		{"the leader commits with the leaving server", 4, nil, []int{3}, steps{commitsWithServer3}, CommitQuorum},
+		{"two of four commit without a change", 4, nil, nil, steps{commitsWithServer3}, CommitQuorum},
+
+		{"two of the remaining three elect the leader", 4, nil, []int{3}, steps{leadsAgain(2, 1)}, ""},
+		{"they elect it twice", 4, nil, []int{3}, steps{leadsAgain(2, 1), leadsThirdTerm}, ""},
+		{"they elect a follower", 4, nil, []int{3}, steps{followerLeads}, ElectionQuorum},
+		{"the removal follows an unsent commit", 3, []int{3}, []int{2}, steps{replicatesAddition, leadsAgain(3, 3)}, ""},
+
+		{"a joining server completes a quorum", 4, []int{4}, nil, steps{leadsAgain(2, 1, 4)}, ""},
+		{"a stranger completes a quorum", 4, nil, nil, steps{leadsAgain(2, 1, 4)}, ElectionQuorum},
+		{"two of four elect while a server joins", 4, []int{4}, nil, steps{leadsAgain(2, 1)}, ElectionQuorum},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			checker := newProgramChecker(raftiface.AllVoters(c.size))
+			for _, server := range c.joining {
+				checker.expectAddition(server)
+			}
+			for _, server := range c.leaving {
+				checker.expectRemoval(server)
+			}
+			requireRule(t, c.want, static(c.size).then(c.steps).checkDecodedWith(checker, trace.Decoded{}))
+		})
+	}
+}
