@@ -361,11 +361,11 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name:          "OneVoteAfterSnapshot",
-			Claim:         "A former leader has only one vote per term after a snapshot has replaced its removal.",
+			Claim:         "A replica has only one vote per term when a snapshot adds it or undoes its removal.",
 			Paper:         "§5.2, §7, thesis §4.2.2",
 			Replicas:      5,
 			Needs:         raftiface.Features{Membership: true, Snapshots: true},
-			SnapshotEvery: lostRemovalSnapshotEvery,
+			SnapshotEvery: votesSnapshotEvery,
 			Run:           oneVoteAfterSnapshot,
 		},
 	},

@@ -15,9 +15,6 @@ import (
 // newcomer is the replica that is not a member at the start of oneVoteDuringChange.
 const newcomer = 4
 
-// lostRemovalSnapshotEvery is the snapshot interval of oneVoteAfterSnapshot, in indexes.
-const lostRemovalSnapshotEvery = 4
-
 // oneVoteDuringChange offers a second vote to replicas that have missed an addition or a promotion, to a voter that has
 // just joined, and to voters whose removal is uncommitted or lost.
 func oneVoteDuringChange(c *cluster.Cluster) {
@@ -29,6 +26,7 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 	leaverAskedIfAble := playAvoidableRounds(c, rivalOfLeavingLeader)
 	stayerHadRival := playRounds(c, rivalAfterLostRemoval)
 	outgoingWereRivals := features.JointConsensus && playRounds(c, rivalsInJoint)
+	removedAskedIfAdded := playAvoidableRounds(c, askRemovedTwice)
 
 	c.Require(nonMemberAskedIfAdded, "no replica that had missed its own addition was asked by two candidates")
 	c.Require(strangerHasAsked, "no voter was asked by an unknown candidate and by its rival")
@@ -37,13 +35,7 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 	c.Require(leaverAskedIfAble, "no leader that had appended its removal asked another candidate for its vote")
 	c.Require(stayerHadRival, "no replica whose removal was lost was a candidate in the same term as another")
 	c.Require(outgoingWereRivals || !features.JointConsensus, "no two outgoing voters were candidates in one term")
-}
-
-// oneVoteAfterSnapshot offers a second vote to a former leader whose removal was lost when it installed a snapshot.
-func oneVoteAfterSnapshot(c *cluster.Cluster) {
-	hadRival := playRounds(c, rivalAfterSnapshot)
-	c.RequireInstall()
-	c.Require(hadRival, "no replica that had lost its removal to a snapshot was a candidate with a rival")
+	c.Require(removedAskedIfAdded, "no replica that knew of its removal was asked by two candidates")
 }
 
 // playRounds plays a round several times, because an unexpected timeout may spoil it. It reports whether the round has
@@ -72,24 +64,51 @@ func playAvoidableRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (rea
 	return everReached || alwaysAvoided
 }
 
-// askNonMemberTwice adds a disconnected replica, which is then asked twice. It starts with an empty disk, because a
-// removed replica may never learn of its removal.
+// askNonMemberTwice adds a disconnected replica with an empty disk, which is then asked twice.
 //
 // A Raft avoids this state if its leaders add a voter only after it has caught up.
 func askNonMemberTwice(c *cluster.Cluster) (reached, avoided bool) {
 	const first, second = 0, 1
+	added, ok := addEmptyNewcomer(c)
+	if !ok {
+		return false, true
+	}
+	return askTwice(c, newcomer, first, second, added), false
+}
+
+// addEmptyNewcomer removes the newcomer, wipes its disk, and adds it again while it is disconnected. It returns the
+// index of a later command. If the leader does not make that change, the newcomer is connected and joins as usual.
+func addEmptyNewcomer(c *cluster.Cluster) (index int, ok bool) {
 	c.Remove(newcomer)
 	c.Disconnect(newcomer) // Until it is added again, a leader may rely on the entries that it has acknowledged.
 	c.Crash(newcomer)
 	c.Wipe(newcomer)
 	c.Restart(newcomer)
 
-	added, ok := addVoterWithout(c, newcomer)
+	index, ok = addVoterWithout(c, newcomer)
 	if !ok {
 		c.Join(newcomer) // The leader may still be adding it, and the next round must only wipe a removed replica.
+	}
+	return index, ok
+}
+
+// askRemovedTwice lets a leader remove itself, because other replicas may never learn of their removal. It is added
+// again while it is disconnected, and then asked twice. A Raft avoids this state as in [askNonMemberTwice].
+func askRemovedTwice(c *cluster.Cluster) (reached, avoided bool) {
+	c.Change(raftiface.AllVoters(c.Size()))
+	c.CommitOnMembers()
+	former := c.CheckOneLeader()
+	c.Remove(former)
+	c.Disconnect(former)
+	c.CommitOnMembers()
+
+	if !promotedAway(c, c.CheckOneLeader(c.Others(former)...), former) {
+		c.Connect(former)
+		c.Join(former)
 		return false, true
 	}
-	return askTwice(c, newcomer, first, second, added), false
+	added := c.Commit(c.Size() - 1)
+	return askTwice(c, former, c.NextAfter(former, 1), c.NextAfter(former, 2), added), false
 }
 
 // askForUnknownCandidate adds a voter while another one is disconnected. That one is then asked twice, first by the
@@ -169,33 +188,19 @@ func rivalOfLeavingLeader(c *cluster.Cluster) (reached, avoided bool) {
 
 // rivalAfterLostRemoval lets a former leader campaign whose removal has been overwritten.
 func rivalAfterLostRemoval(c *cluster.Cluster) (reached bool) {
-	former, committed, accepted := loseRemoval(c, 1)
+	c.Change(raftiface.AllVoters(c.Size()))
+	former, committed, accepted := loseRemoval(c, func() { c.Commit(c.Size() - 1) })
 	return accepted && campaignWithoutRestart(c, former, committed)
 }
 
-// rivalAfterSnapshot lets a former leader campaign whose removal has been replaced by a snapshot.
-func rivalAfterSnapshot(c *cluster.Cluster) (reached bool) {
-	before := c.CommitOnMembers()
-	former, committed, accepted := loseRemoval(c, 2*lostRemovalSnapshotEvery+c.TrailingEntriesToMiss())
-	if !accepted {
-		return false
-	}
-	hasInstalled := c.Installed(former) > before
-	hadRival := campaignWithoutRestart(c, former, committed)
-	return hasInstalled && hadRival
-}
-
-// loseRemoval asks a disconnected leader to remove itself, and lets it miss some commands and then catch up. It returns
-// that former leader, the index of the last command, and whether the request was accepted.
-func loseRemoval(c *cluster.Cluster, missed int) (former, committed int, accepted bool) {
-	c.Change(raftiface.AllVoters(c.Size()))
+// loseRemoval asks a disconnected leader to remove itself, and lets it catch up after the others have taken some steps.
+// It returns that former leader, the index of the last command, and whether the request was accepted.
+func loseRemoval(c *cluster.Cluster, meanwhile func()) (former, committed int, accepted bool) {
 	c.CommitOnMembers()
-	former = c.CheckOneLeader()
+	former = c.CheckOneLeader(c.Members().Voters...)
 	c.Disconnect(former)
 	accepted = c.AskChange(former, c.Members().Without(former))
-	for range missed {
-		c.Commit(c.Size() - 1)
-	}
+	meanwhile()
 	c.Connect(former)
 	return former, c.CommitOnMembers(), accepted
 }

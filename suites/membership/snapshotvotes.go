@@ -1,0 +1,128 @@
+package membership
+
+import (
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// The rounds in this file are like those of votes.go, for a replica whose configuration comes from a snapshot.
+
+// votesSnapshotEvery is the snapshot interval of oneVoteAfterSnapshot, in indexes.
+const votesSnapshotEvery = 4
+
+// oneVoteAfterSnapshot offers a second vote to replicas that a snapshot has made voters: former leaders that lose their
+// removal, and a new replica.
+func oneVoteAfterSnapshot(c *cluster.Cluster) {
+	hadRival := playRounds(c, rivalAfterSnapshot)
+	hadRivalAfterChange := playRounds(c, rivalAfterSnapshotWithAddition)
+	wasAsked := playRounds(c, askTwiceAfterSnapshot)
+	newcomerAskedIfAdded := playAvoidableRounds(c, askAroundFirstSnapshot)
+
+	c.RequireInstall()
+	c.Require(hadRival, "no replica that had lost its removal to a snapshot was a candidate with a rival")
+	c.Require(hadRivalAfterChange, "no replica whose snapshot had added a voter was a candidate with a rival")
+	c.Require(wasAsked, "no replica that had lost its removal to a snapshot was asked by two candidates")
+	c.Require(newcomerAskedIfAdded, "no new replica was asked both before and after its first snapshot")
+}
+
+// rivalAfterSnapshot lets a former leader campaign whose removal has been replaced by a snapshot.
+func rivalAfterSnapshot(c *cluster.Cluster) (reached bool) {
+	former, committed, ok := loseRemovalToSnapshot(c)
+	return ok && campaignWithoutRestart(c, former, committed)
+}
+
+// rivalAfterSnapshotWithAddition is like [rivalAfterSnapshot], but the snapshot has a voter that the former leader's
+// own snapshot lacks.
+func rivalAfterSnapshotWithAddition(c *cluster.Cluster) (reached bool) {
+	c.Remove(newcomer)
+	compactLogs(c)
+	former, committed, ok := loseRemovalToSnapshot(c)
+	return ok && campaignWithoutRestart(c, former, committed)
+}
+
+// askTwiceAfterSnapshot lets two candidates ask a former leader whose removal has been replaced by a snapshot.
+func askTwiceAfterSnapshot(c *cluster.Cluster) (reached bool) {
+	former, committed, ok := loseRemovalToSnapshot(c)
+	leader := c.CheckOneLeader()
+	if !ok || leader == former {
+		return false
+	}
+
+	others := c.Others(former, leader)
+	first, second := others[0], others[1]
+	holdElections(c, first, second)
+	c.Reboot(leader)
+	requests := awaitRivals(c, first, second, committed)
+	firstHasAsked := deliverRequests(c, requests, first, former)
+	secondHasAsked := deliverRequests(c, requests, second, former)
+	endRivalry(c)
+	return firstHasAsked && secondHasAsked
+}
+
+// askAroundFirstSnapshot lets a new replica vote, learn of its addition from the winner's snapshot, and then receive
+// the request of the loser. A Raft avoids this state as in [askNonMemberTwice].
+func askAroundFirstSnapshot(c *cluster.Cluster) (reached, avoided bool) {
+	const winner, loser = 0, 1
+	if _, ok := addEmptyNewcomer(c); !ok {
+		return false, true
+	}
+	committed := compactLogs(c)
+
+	restartAsRivals(c, winner, loser)
+	requests := awaitRivals(c, winner, loser, committed)
+	winnerHasAsked := deliverRequests(c, requests, winner, newcomer)
+	installed := winWithOneSnapshot(c, requests, winner, loser)
+	if c.Features().PreVote { // Without it, the newcomer would leave the term when it misses the leader.
+		c.Sleep(c.ElectionTimeout()) // A Raft with leases refuses all votes for a while after it hears from a leader.
+	}
+	loserHasAsked := deliverRequests(c, requests, loser, newcomer)
+	c.Unblock(sim.Lose) // Late snapshots belong to other scenarios, and a failure here would end the remaining rounds.
+	c.Commit(1)
+
+	// With an entry of the winner's term, the newcomer would refuse the loser even if it had forgotten its vote.
+	isLoserUpToDate := installed <= committed
+	return winnerHasAsked && installed > 0 && loserHasAsked && isLoserUpToDate, false
+}
+
+// winWithOneSnapshot elects a candidate whose requests are held, and delivers its first snapshot to the newcomer. All
+// later messages to the newcomer are held. It returns the index of the snapshot, or 0 if none was installed.
+func winWithOneSnapshot(c *cluster.Cluster, requests sim.MessageClass, winner, loser int) (index int) {
+	// Entries pass at first, because some leaders send a snapshot only when their entries are rejected.
+	snapshots := sim.ClassOf("snapshots", raftiface.MessageInstallSnapshot)
+	c.BlockIf([]string{"vote requests", "snapshots for the new replica"}, func(_, to int, m *trace.Message) bool {
+		return hasKind(m, raftiface.MessageRequestVote) || to == newcomer && snapshots.Contains(m)
+	})
+	for _, voter := range c.Others(winner, loser, newcomer) {
+		deliverRequests(c, requests, winner, voter)
+	}
+	c.Sleep(2 * c.Heartbeat())
+
+	c.BlockIf([]string{"vote requests", "all messages to the new replica"}, func(_, to int, m *trace.Message) bool {
+		return hasKind(m, raftiface.MessageRequestVote) || to == newcomer
+	})
+	c.DeliverHeld(snapshots, winner, newcomer)
+	c.Until(c.ElectionTimeout(), func() bool { return c.Installed(newcomer) > 0 })
+	return c.Installed(newcomer)
+}
+
+// loseRemovalToSnapshot is [loseRemoval] with a snapshot in which all replicas are voters. It reports whether the
+// former leader has accepted its removal and installed the snapshot.
+func loseRemovalToSnapshot(c *cluster.Cluster) (former, committed int, ok bool) {
+	before := c.CommitOnMembers()
+	former, committed, accepted := loseRemoval(c, func() {
+		c.Change(raftiface.AllVoters(c.Size()))
+		compactLogs(c)
+	})
+	return former, committed, accepted && c.Installed(former) > before
+}
+
+// compactLogs commits commands on all replicas but one, until a follower that lacks them needs a snapshot. It returns
+// the index of the last one.
+func compactLogs(c *cluster.Cluster) (index int) {
+	for range 2*votesSnapshotEvery + c.TrailingEntriesToMiss() {
+		index = c.Commit(c.Size() - 1)
+	}
+	return index
+}
