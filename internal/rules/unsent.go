@@ -75,9 +75,9 @@ func (m *model) mayHaveRemovedItself(server int, last Entry) bool {
 	return m.members.mayRemove(server) && m.mayHaveUnsentEntry(server, last)
 }
 
-// mayHaveUnsentEntry reports whether the log of a server, which ends with an entry, may have one that no follower can
-// have. The server must then have created that entry and all later ones as leader. A transport may drop a request
-// before it reaches the socket, so the later ones may have been sent.
+// mayHaveUnsentEntry reports whether a server's log, which ends with last, may contain an entry that was never sent.
+// The server must then have created that entry and all later ones as leader. A transport may drop a request before it
+// reaches the socket, so the later ones may have been sent.
 func (m *model) mayHaveUnsentEntry(server int, last Entry) bool {
 	l := m.leaders[last.Term]
 	if l == nil { // The leader of that term has sent nothing, so only the votes show who it may be.

@@ -102,8 +102,12 @@ func winWithOneSnapshot(c *cluster.Cluster, requests sim.MessageClass, winner, l
 	c.BlockIf([]string{"vote requests", "all messages to the new replica"}, func(_, to int, m *trace.Message) bool {
 		return hasKind(m, raftiface.MessageRequestVote) || to == newcomer
 	})
-	c.DeliverHeld(snapshots, winner, newcomer)
-	c.Until(c.ElectionTimeout(), func() bool { return c.Installed(newcomer) > 0 })
+	hasInstalled := func() bool { return c.Installed(newcomer) > 0 }
+	deadline := c.Now() + c.ElectionTimeout()
+	for !hasInstalled() && c.Now() < deadline { // A leader may send each chunk only after the reply to the last one.
+		c.DeliverHeld(snapshots, winner, newcomer)
+		c.Until(c.Heartbeat()/2, hasInstalled)
+	}
 	return c.Installed(newcomer)
 }
 

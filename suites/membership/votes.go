@@ -193,8 +193,8 @@ func rivalAfterLostRemoval(c *cluster.Cluster) (reached bool) {
 	return accepted && campaignWithoutRestart(c, former, committed)
 }
 
-// loseRemoval asks a disconnected leader to remove itself, and lets it catch up after the others have taken some steps.
-// It returns that former leader, the index of the last command, and whether the request was accepted.
+// loseRemoval asks a disconnected leader to remove itself, calls meanwhile, and then lets that leader catch up.
+// It returns the former leader, the index of the last command, and whether the request was accepted.
 func loseRemoval(c *cluster.Cluster, meanwhile func()) (former, committed int, accepted bool) {
 	c.CommitOnMembers()
 	former = c.CheckOneLeader(c.Members().Voters...)
