@@ -70,7 +70,7 @@ func TestUnsentChangeOfAProgram(t *testing.T) {
 		{"two of the remaining three elect the leader", 4, nil, []int{3}, steps{leadsAgain(2, 1)}, ""},
 		{"they elect it twice", 4, nil, []int{3}, steps{leadsAgain(2, 1), leadsThirdTerm}, ""},
 		{"they elect a follower", 4, nil, []int{3}, steps{followerLeads}, ElectionQuorum},
-		{"the removal follows an unsent commit", 3, []int{3}, []int{2}, steps{replicatesAddition, leadsAgain(3, 3)}, ""},
+		{"a removal after an unsent commit", 3, []int{3}, []int{2}, steps{replicatesAddition, leadsAgain(3, 3)}, ""},
 
 		{"a joining server completes a quorum", 4, []int{4}, nil, steps{leadsAgain(2, 1, 4)}, ""},
 		{"a stranger completes a quorum", 4, nil, nil, steps{leadsAgain(2, 1, 4)}, ElectionQuorum},
