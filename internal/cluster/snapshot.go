@@ -113,7 +113,7 @@ func (r *replica) install(msg raftiface.ApplyMsg) {
 }
 
 // Installed returns the index of the latest snapshot that a replica has delivered on its apply channel since its start.
-// It is 0 if there is none, or if the replica is down.
+// It returns 0 if the replica is down or has installed no snapshot.
 func (c *Cluster) Installed(replica int) int {
 	r := c.running(replica)
 	if r == nil {
