@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"sync/atomic"
+
 	"github.com/raftcheck/raftcheck/internal/cluster"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -12,19 +14,24 @@ import (
 // votesSnapshotEvery is the snapshot interval of oneVoteAfterSnapshot, in indexes.
 const votesSnapshotEvery = 4
 
-// oneVoteAfterSnapshot offers a second vote to replicas that a snapshot has made voters: former leaders that lose their
-// removal, and a new replica.
+// oneVoteAfterSnapshot offers a second vote to replicas that have installed a snapshot: voters that lose their removal
+// or demotion to it, and a new replica.
 func oneVoteAfterSnapshot(c *cluster.Cluster) {
+	hasLearners := c.Features().Learners
 	hadRival := playRounds(c, rivalAfterSnapshot)
 	hadRivalAfterChange := playRounds(c, rivalAfterSnapshotWithAddition)
 	wasAsked := playRounds(c, askTwiceAfterSnapshot)
 	newcomerAskedIfAdded := playAvoidableRounds(c, askAroundFirstSnapshot)
+	demotedHadRival := hasLearners && playRounds(c, rivalAfterReplacedDemotion)
+	outsiderAskedIfAdded := playAvoidableRounds(c, askTwiceAfterOlderSnapshot)
 
 	c.RequireInstall()
 	c.Require(hadRival, "no replica that had lost its removal to a snapshot was a candidate with a rival")
 	c.Require(hadRivalAfterChange, "no replica whose snapshot had added a voter was a candidate with a rival")
 	c.Require(wasAsked, "no replica that had lost its removal to a snapshot was asked by two candidates")
 	c.Require(newcomerAskedIfAdded, "no new replica was asked both before and after its first snapshot")
+	c.Require(demotedHadRival || !hasLearners, "no follower that had lost its demotion to a snapshot had a rival")
+	c.Require(outsiderAskedIfAdded, "no new replica was asked twice after a snapshot from before its addition")
 }
 
 // rivalAfterSnapshot lets a former leader campaign whose removal has been replaced by a snapshot.
@@ -40,6 +47,19 @@ func rivalAfterSnapshotWithAddition(c *cluster.Cluster) (reached bool) {
 	compactLogs(c)
 	former, committed, ok := loseRemovalToSnapshot(c)
 	return ok && campaignWithoutRestart(c, former, committed)
+}
+
+// rivalAfterReplacedDemotion lets a follower campaign whose demotion has been replaced by a snapshot. The newcomer is a
+// learner in that snapshot, so that the follower cannot simply return to its previous configuration.
+func rivalAfterReplacedDemotion(c *cluster.Cluster) (reached bool) {
+	follower, wasStored := loseDemotion(c)
+	before := c.Installed(follower)
+	c.Learn(newcomer)
+	compactLogs(c)
+
+	c.Connect(follower)
+	committed := c.CommitOnMembers()
+	return wasStored && c.Installed(follower) > before && campaignWithoutRestart(c, follower, committed)
 }
 
 // askTwiceAfterSnapshot lets two candidates ask a former leader whose removal has been replaced by a snapshot.
@@ -65,7 +85,8 @@ func askTwiceAfterSnapshot(c *cluster.Cluster) (reached bool) {
 // the request of the loser. A Raft avoids this state as in [askNonMemberTwice].
 func askAroundFirstSnapshot(c *cluster.Cluster) (reached, avoided bool) {
 	const winner, loser = 0, 1
-	if _, ok := addEmptyNewcomer(c); !ok {
+	wipeNewcomer(c)
+	if _, ok := addAbsentNewcomer(c); !ok {
 		return false, true
 	}
 	committed := compactLogs(c)
@@ -84,6 +105,63 @@ func askAroundFirstSnapshot(c *cluster.Cluster) (reached, avoided bool) {
 	// With an entry of the winner's term, the newcomer would refuse the loser even if it had forgotten its vote.
 	isLoserUpToDate := installed <= committed
 	return winnerHasAsked && installed > 0 && loserHasAsked && isLoserUpToDate, false
+}
+
+// askTwiceAfterOlderSnapshot lets a new replica install a snapshot from before its addition, so that it has a log but
+// is not in its own configuration. It is then asked twice.
+//
+// A Raft avoids this state as in [askNonMemberTwice], if its leaders take a fresh snapshot for a new replica, or if
+// that replica refuses the older one.
+func askTwiceAfterOlderSnapshot(c *cluster.Cluster) (reached, avoided bool) {
+	const first, second = 0, 1
+	wipeNewcomer(c)
+	beforeAddition := compactLogs(c)
+	snapshotEvery(c, 0)
+	added, ok := addAbsentNewcomer(c)
+	if !ok {
+		snapshotEvery(c, votesSnapshotEvery)
+		return false, true
+	}
+
+	installed, wasSent := connectUntilSnapshot(c)
+	isOlder := installed > 0 && installed <= beforeAddition
+	isOutsider := !c.MembersOn(newcomer).Has(newcomer) // With late compaction, the snapshot may precede the removal.
+	c.CrashAll()
+	c.Unblock(sim.Lose) // The held entries would tell the newcomer of its addition.
+
+	wasAsked := askTwice(c, newcomer, first, second, added)
+	snapshotEvery(c, votesSnapshotEvery)
+	return isOlder && isOutsider && wasAsked, wasSent && !isOlder
+}
+
+// connectUntilSnapshot connects the newcomer and waits until it installs a snapshot. Once a leader has sent one, all
+// other messages to the newcomer are held. It returns the index of the snapshot, or 0 if none was installed, and
+// whether one was sent.
+func connectUntilSnapshot(c *cluster.Cluster) (index int, wasSent bool) {
+	// Entries pass at first, because some leaders send a snapshot only when their entries are rejected.
+	var sawSnapshot atomic.Bool
+	held := []string{"all other messages to the new replica after its first snapshot"}
+	c.BlockIf(held, func(_, to int, m *trace.Message) bool {
+		if to != newcomer {
+			return false
+		}
+		if hasKind(m, raftiface.MessageInstallSnapshot) {
+			sawSnapshot.Store(true)
+			return false
+		}
+		return sawSnapshot.Load()
+	})
+
+	c.Connect(newcomer)
+	c.Until(c.Timeout(), func() bool { return c.Installed(newcomer) > 0 })
+	return c.Installed(newcomer), sawSnapshot.Load()
+}
+
+// snapshotEvery calls [cluster.Cluster.SnapshotEvery] for all replicas.
+func snapshotEvery(c *cluster.Cluster, n int) {
+	for replica := range c.Size() {
+		c.SnapshotEvery(replica, n)
+	}
 }
 
 // winWithOneSnapshot elects a candidate whose requests are held, and delivers its first snapshot to the newcomer. All

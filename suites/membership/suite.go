@@ -353,15 +353,16 @@ var Suite = scenario.Suite{
 		{
 			Name: "OneVoteDuringChange",
 			Claim: "A replica has only one vote per term while it is being added, promoted or removed, " +
-				"also across a crash.",
+				"also across a crash and after a lost demotion.",
 			Paper:    "§5.2, §6, thesis §4.2.2",
 			Replicas: 5, Members: 4,
 			Needs: single,
 			Run:   oneVoteDuringChange,
 		},
 		{
-			Name:          "OneVoteAfterSnapshot",
-			Claim:         "A replica has only one vote per term when a snapshot adds it or undoes its removal.",
+			Name: "OneVoteAfterSnapshot",
+			Claim: "A replica has only one vote per term after a snapshot that adds it, precedes its addition, " +
+				"or undoes its removal or demotion.",
 			Paper:         "§5.2, §7, thesis §4.2.2",
 			Replicas:      5,
 			Needs:         raftiface.Features{Membership: true, Snapshots: true},

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -16,7 +17,7 @@ import (
 const newcomer = 4
 
 // oneVoteDuringChange offers a second vote to replicas that have missed an addition or a promotion, to a voter that has
-// just joined, and to voters whose removal is uncommitted or lost.
+// just joined, to voters whose removal is uncommitted or lost, and to one whose demotion is lost.
 func oneVoteDuringChange(c *cluster.Cluster) {
 	features := c.Features()
 	nonMemberAskedIfAdded := playAvoidableRounds(c, askNonMemberTwice)
@@ -27,6 +28,7 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 	stayerHadRival := playRounds(c, rivalAfterLostRemoval)
 	outgoingWereRivals := features.JointConsensus && playRounds(c, rivalsInJoint)
 	removedAskedIfAdded := playAvoidableRounds(c, askRemovedTwice)
+	demotedHadRival := features.Learners && playRounds(c, rivalAfterLostDemotion)
 
 	c.Require(nonMemberAskedIfAdded, "no replica that had missed its own addition was asked by two candidates")
 	c.Require(strangerHasAsked, "no voter was asked by an unknown candidate and by its rival")
@@ -35,7 +37,8 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 	c.Require(leaverAskedIfAble, "no leader that had appended its removal asked another candidate for its vote")
 	c.Require(stayerHadRival, "no replica whose removal was lost was a candidate in the same term as another")
 	c.Require(outgoingWereRivals || !features.JointConsensus, "no two outgoing voters were candidates in one term")
-	c.Require(removedAskedIfAdded, "no replica that knew of its removal was asked by two candidates")
+	c.Require(removedAskedIfAdded, "no leader that had been removed and added again was asked by two candidates")
+	c.Require(demotedHadRival || !features.Learners, "no follower whose demotion was lost was a candidate with a rival")
 }
 
 // playRounds plays a round several times, because an unexpected timeout may spoil it. It reports whether the round has
@@ -69,22 +72,26 @@ func playAvoidableRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (rea
 // A Raft avoids this state if its leaders add a voter only after it has caught up.
 func askNonMemberTwice(c *cluster.Cluster) (reached, avoided bool) {
 	const first, second = 0, 1
-	added, ok := addEmptyNewcomer(c)
+	wipeNewcomer(c)
+	added, ok := addAbsentNewcomer(c)
 	if !ok {
 		return false, true
 	}
 	return askTwice(c, newcomer, first, second, added), false
 }
 
-// addEmptyNewcomer removes the newcomer, wipes its disk, and adds it again while it is disconnected. It returns the
-// index of a later command. If the leader does not make that change, the newcomer is connected and joins as usual.
-func addEmptyNewcomer(c *cluster.Cluster) (index int, ok bool) {
+// wipeNewcomer removes the newcomer, disconnects it, and restarts it with an empty disk.
+func wipeNewcomer(c *cluster.Cluster) {
 	c.Remove(newcomer)
 	c.Disconnect(newcomer) // Until it is added again, a leader may rely on the entries that it has acknowledged.
 	c.Crash(newcomer)
 	c.Wipe(newcomer)
 	c.Restart(newcomer)
+}
 
+// addAbsentNewcomer adds the newcomer while it is disconnected, and returns the index of a later command. If the leader
+// does not make that change, the newcomer is connected and joins as usual.
+func addAbsentNewcomer(c *cluster.Cluster) (index int, ok bool) {
 	index, ok = addVoterWithout(c, newcomer)
 	if !ok {
 		c.Join(newcomer) // The leader may still be adding it, and the next round must only wipe a removed replica.
@@ -94,6 +101,9 @@ func addEmptyNewcomer(c *cluster.Cluster) (index int, ok bool) {
 
 // askRemovedTwice lets a leader remove itself, because other replicas may never learn of their removal. It is added
 // again while it is disconnected, and then asked twice. A Raft avoids this state as in [askNonMemberTwice].
+//
+// A leader that transfers leadership instead may not learn of its removal either. If the Raft has snapshots,
+// [askTwiceAfterOlderSnapshot] still asks a replica that is not in its own stored configuration.
 func askRemovedTwice(c *cluster.Cluster) (reached, avoided bool) {
 	c.Change(raftiface.AllVoters(c.Size()))
 	c.CommitOnMembers()
@@ -203,6 +213,40 @@ func loseRemoval(c *cluster.Cluster, meanwhile func()) (former, committed int, a
 	meanwhile()
 	c.Connect(former)
 	return former, c.CommitOnMembers(), accepted
+}
+
+// rivalAfterLostDemotion lets a follower campaign whose demotion has been overwritten.
+func rivalAfterLostDemotion(c *cluster.Cluster) (reached bool) {
+	follower, wasStored := loseDemotion(c)
+	c.Connect(follower)
+	committed := c.CommitOnMembers()
+	return wasStored && campaignWithoutRestart(c, follower, committed)
+}
+
+// loseDemotion asks a leader to demote the only follower that it can reach, and lets the others replace that entry. It
+// returns the follower, which is still disconnected and is never the newcomer, and whether it had stored the entry.
+//
+// Unlike [loseRemoval], it works for leaders that transfer leadership instead of appending their own removal. It uses a
+// demotion because a leader need not send anything to a follower that it removes.
+func loseDemotion(c *cluster.Cluster) (follower int, wasStored bool) {
+	c.Change(raftiface.AllVoters(c.Size()))
+	committed := c.CommitOnMembers()
+	leader := c.CheckOneLeader()
+	follower = c.Others(leader, newcomer)[0]
+	c.Separate([]int{leader, follower})
+	accepted := c.AskChange(leader, c.Members().WithLearner(follower))
+	c.Sleep(c.Heartbeat()) // This is all the time that a Raft gets if its replies cannot be decoded.
+
+	hasAcknowledged := func(r *rules.Checker) bool { return r.MayHaveAcknowledged(follower, leader, committed+1) }
+	wasStored = accepted && c.Until(c.ElectionTimeout(), func() bool {
+		return rules.Ask(c.Observer(), hasAcknowledged)
+	})
+
+	c.Disconnect(leader, follower)
+	c.Commit(c.Size() - 2)
+	c.Connect(leader)
+	c.Commit(c.Size() - 1)
+	return follower, wasStored
 }
 
 // campaignWithoutRestart lets a follower campaign against a rival, and reports whether they exchange requests with logs
