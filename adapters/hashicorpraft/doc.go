@@ -65,6 +65,12 @@
 // wants a refusal at once, but the library's future does not tell a queued request from an accepted
 // one until the transfer has ended. So the library's own refusals are not tested.
 //
+// That check takes the voters from the log, not from GetConfiguration. This hides one symptom of
+// two bugs. After a late snapshot or a failed save, the library uses a configuration that is not the
+// latest one in its log. It then transfers leadership to a server that is not a voter, if a caller
+// trusts GetConfiguration or lets the library pick the target. The suites see these bugs only when
+// they cause another failure, such as a wrong quorum. docs/findings.md describes both.
+//
 // Three decisions are not translations, but avoid a panic on one of the library's goroutines, which
 // would end a plain go test. The save of the term never fails. Other saves fail only with raftcheck
 // exact. And the log store denies being monotonic while it has entries after its snapshot, because

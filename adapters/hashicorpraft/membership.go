@@ -39,16 +39,21 @@ func (r *Raft) ChangeMembership(to raftiface.Membership) bool {
 }
 
 // latestMembers returns the last configuration in the log, or else the applied one. The library's GetConfiguration
-// lacks the index.
+// lacks the index, and may return an older configuration; see [snapshotRevertsMembers].
 func (r *Raft) latestMembers() members {
-	log := r.node.disk.read().log
+	saved := r.node.disk.read()
 	applied := r.fsm.members()
-	for _, index := range slices.Backward(log.indexes) {
-		if index <= applied.index {
+	covered := applied.index
+	if saved.meta != nil { // Trailing logs may conflict with an installed snapshot; see [truncatesAtTrailingLog].
+		covered = max(covered, saved.meta.Index)
+	}
+
+	for _, index := range slices.Backward(saved.log.indexes) {
+		if index <= covered {
 			break
 		}
 		var entry raft.Log
-		err := log.get(index, &entry)
+		err := saved.log.get(index, &entry)
 		if err == nil && entry.Type == raft.LogConfiguration {
 			return members{index, raft.DecodeConfiguration(entry.Data)}
 		}

@@ -183,6 +183,70 @@ func TestTransferOnlyToVoters(t *testing.T) {
 	})
 }
 
+func TestNoTransferToRemovedVoterAfterLateSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		defer c.kill()
+		leader := c.leader(t)
+		follower, removed := (leader+1)%3, (leader+2)%3
+		time.Sleep(time.Second)
+		index, term, ok := c.rafts[leader].Start("before the removal")
+		require.True(t, ok)
+		time.Sleep(time.Second)
+		c.change(t, raftiface.AllVoters(3).Without(removed))
+
+		first := members{bootstrapIndex, configurationOf(raftiface.AllVoters(3))}
+		c.install(t, leader, follower, snapshot{index: uint64(index), term: uint64(term), members: first})
+		require.True(t, c.rafts[leader].TransferLeadership(follower))
+		time.Sleep(time.Second)
+		require.Equal(t, follower, c.leader(t))
+		reverted := membershipOf(c.rafts[follower].raft.GetConfiguration().Configuration())
+		require.True(t, reverted.Votes(removed), "the library no longer has the bug snapshotRevertsMembers")
+
+		require.False(t, c.rafts[follower].TransferLeadership(removed))
+		require.True(t, c.rafts[follower].TransferLeadership(leader))
+	})
+}
+
+// install sends a follower a snapshot of the current term, which may be older than its state.
+func (c *cluster) install(t *testing.T, leader, follower int, s snapshot) {
+	c.mu.Lock()
+	c.last[follower] = 0
+	c.mu.Unlock()
+
+	data := s.encode()
+	address := []byte(serverAddress(leader))
+	request := raft.InstallSnapshotRequest{
+		RPCHeader:          raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: address, Addr: address},
+		SnapshotVersion:    raft.SnapshotVersionMax,
+		Term:               s.term,
+		LastLogIndex:       s.index,
+		LastLogTerm:        s.term,
+		Configuration:      raft.EncodeConfiguration(s.members.servers),
+		ConfigurationIndex: s.members.index,
+		Size:               int64(len(data)),
+	}
+	var reply InstallSnapshotReply
+	c.rafts[follower].node.InstallSnapshot(&InstallSnapshotArgs{Request: request, Data: data}, &reply)
+	require.True(t, reply.Response.Success)
+}
+
+func TestLatestMembersIgnoresTrailingLogs(t *testing.T) {
+	d, err := openDisk(memory{})
+	require.NoError(t, err)
+	r := &Raft{node: &Node{disk: d}, fsm: newFSM(nil, nil)}
+	lost := members{3, configurationOf(voters(0, 1))}
+	entry := raft.Log{Index: lost.index, Term: 1, Type: raft.LogConfiguration}
+	entry.Data = raft.EncodeConfiguration(lost.servers)
+	require.NoError(t, logStore{disk: d}.StoreLog(&entry))
+	require.Equal(t, lost, r.latestMembers())
+
+	first := members{bootstrapIndex, configurationOf(voters(0, 1, 2))}
+	r.fsm.state = snapshot{index: 5, term: 2, members: first}
+	d.state.meta = &raft.SnapshotMeta{Index: 5, Term: 2}
+	require.Equal(t, first, r.latestMembers())
+}
+
 func TestSnapshotHasTheConfigurationAtItsIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newService(t)

@@ -177,7 +177,7 @@ func (r *Raft) placeOf(placed <-chan place, wait func() error) (p place, ok bool
 // does not tell an accepted request from a queued one before the transfer has ended. The library also leaves it to its
 // caller to pick a voter. So this method, unlike the others, checks the request itself.
 func (r *Raft) TransferLeadership(to int) bool {
-	members := membershipOf(r.raft.GetConfiguration().Configuration())
+	members := membershipOf(r.latestMembers().servers)
 	if r.raft.State() != raft.Leader || to == r.node.transport.me || !members.Votes(to) ||
 		!r.transfer.CompareAndSwap(false, true) {
 		return false
