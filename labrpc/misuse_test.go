@@ -275,6 +275,26 @@ func TestFloodBlocksSender(t *testing.T) {
 	})
 }
 
+func TestFloodStaysOffTheNetworkAfterHalt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(Config{Replicas: 2, Report: func(int, error) {}})
+		defer n.Close()
+		node := n.Boot(0)
+		peer := node.Peers()[1]
+		go func() {
+			for range 2 * floodLimit {
+				peer.Send("handlers.Tell", &ping{})
+			}
+		}()
+		synctest.Wait()
+		require.Equal(t, floodLimit, n.Sent(0))
+
+		node.Halt()
+		synctest.Wait()
+		require.Equal(t, floodLimit, n.Sent(0))
+	})
+}
+
 func TestReportIsOptional(t *testing.T) {
 	n := New(Config{Replicas: 2})
 	require.PanicsWithValue(t, "labrpc: replica 0: labrpc: send handlers.Tell: nil cannot be sent", func() {

@@ -160,6 +160,11 @@ var _ raftiface.Peer = (*peer)(nil)
 
 // Send implements [raftiface.Peer].
 func (p *peer) Send(svcMeth string, args any) {
+	if p.node.flooded.Load() {
+		<-p.node.gone
+		// Halt releases an endless loop without advancing virtual time, so recording its messages would exhaust memory.
+		return
+	}
 	d, err := p.request(svcMeth, args)
 	if err != nil {
 		p.report(fmt.Errorf("labrpc: send %s: %w", svcMeth, err))
@@ -173,6 +178,10 @@ func (p *peer) Send(svcMeth string, args any) {
 
 // Call implements [raftiface.Peer].
 func (p *peer) Call(svcMeth string, args, reply any) bool {
+	if p.node.flooded.Load() {
+		// Unlike Send, Call need not return here: it fails after a delay, so a loop lets virtual time advance.
+		<-p.node.gone
+	}
 	growStack()
 	to := reflect.ValueOf(reply)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
@@ -209,9 +218,6 @@ func growStack() byte {
 var stackIndex int
 
 func (p *peer) request(svcMeth string, args any) (*datagram, error) {
-	if p.node.flooded.Load() {
-		<-p.node.gone
-	}
 	content, err := payload.New(args)
 	if err != nil {
 		return nil, err
@@ -230,8 +236,8 @@ const (
 )
 
 // FloodError reports that a replica sent too many messages in a short time. From then on,
-// every goroutine that sends from that node blocks until the node halts. Otherwise the
-// messages would fill the memory.
+// Send and Call on the node's peers block until it halts, and Send then drops its message.
+// Otherwise the messages would fill the memory.
 type FloodError struct {
 	// Method is the method of the latest message.
 	Method   string
