@@ -149,13 +149,16 @@ func (c *Checker) addLeadership(invalid *InvalidMessage, s sentMessage) {
 	}
 }
 
-// appliedAtElection returns the index of the oldest configuration that a candidate may have used in a term, or 0 if it
-// is not known.
-func (r *replica) appliedAtElection(term int) int {
-	if r.lastElection.term != term {
-		return 0
+// candidateConfigurations returns the configurations that a candidate may have used in the election of a term.
+func (m *model) candidateConfigurations(candidate, term int) []raftiface.Membership {
+	e := m.replicas[candidate].lastElection
+	switch {
+	case e.term != term: // It is not known what the candidate had applied by then.
+		return m.members.possibleInElection(term, 0)
+	case e.isLogSent:
+		return m.members.observedFrom(e.applied)
 	}
-	return r.lastElection.applied
+	return m.members.possibleInElection(term, e.applied)
 }
 
 // missingVotes describes the votes that a replica has received in a term if they are not a quorum, or else returns "".
@@ -167,10 +170,7 @@ func (m *model) missingVotes(replica, term int) string {
 		voters = append(voters, replica)
 	}
 
-	configurations := m.members.possibleInElection(term, r.appliedAtElection(term))
-	if e := r.lastElection; e.term == term && e.isLogSent {
-		configurations = m.members.observedFrom(e.applied)
-	}
+	configurations := m.candidateConfigurations(replica, term)
 	hasVoted := func(voter int) bool { return slices.Contains(voters, voter) }
 	if isQuorumOfAny(configurations, hasVoted) {
 		return ""

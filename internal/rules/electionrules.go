@@ -161,7 +161,7 @@ func (m *model) mayHaveKeptVote(candidate, term int) bool {
 	l := m.leaders[term]
 	hasWon := l != nil && l.replica == candidate
 	hasVoted := func(voter int) bool { return voter != candidate && slices.Contains(r.votesFor[term], voter) }
-	return !hasWon || isQuorumOfAny(m.members.possibleInElection(term, r.appliedAtElection(term)), hasVoted)
+	return !hasWon || isQuorumOfAny(m.candidateConfigurations(candidate, term), hasVoted)
 }
 
 // checkOneVote checks One Vote: a replica votes for at most one candidate per term, and a voter that requests votes has

@@ -66,7 +66,7 @@ func (c *Checker) checkLeaderVotes(replica, term int) string {
 	if !c.config.Features.Membership || m.leaders[term] != nil || e.term != term {
 		return ""
 	}
-	possible := m.members.possibleInElection(term, e.applied)
+	possible := m.candidateConfigurations(replica, term)
 	if slices.ContainsFunc(possible, func(members raftiface.Membership) bool { return members.Votes(replica) }) {
 		return ""
 	}

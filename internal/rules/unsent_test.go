@@ -51,6 +51,15 @@ func TestUnsentChangeOfAProgram(t *testing.T) {
 		s.request(0, 1, configuring(2, 1, 0, 1, 2, 3), yes(1))
 		s.request(0, 3, configuring(2, 1, 0, 1, 2, 3), yes(1))
 	}
+	// winsAndVotes elects server 1, whose log ends with its removal from five servers. It then votes for a rival.
+	winsAndVotes := func(voters ...int) func(*script) {
+		return func(s *script) {
+			s.request(0, 1, configuring(2, 1, 0, 2, 3, 4), yes(1))
+			s.elect(1, 2, entry(2, 1), voters...)
+			s.request(1, 2, appendEntries(2, entry(2, 1), 1, 2), no(2))
+			s.elect(4, 2, entry(2, 1), 1)
+		}
+	}
 
 	for _, c := range []struct {
 		name             string
@@ -75,6 +84,9 @@ func TestUnsentChangeOfAProgram(t *testing.T) {
 		{"a joining server completes a quorum", 4, []int{4}, nil, steps{leadsAgain(2, 1, 4)}, ""},
 		{"a stranger completes a quorum", 4, nil, nil, steps{leadsAgain(2, 1, 4)}, ElectionQuorum},
 		{"two of four elect while a server joins", 4, []int{4}, nil, steps{leadsAgain(2, 1)}, ElectionQuorum},
+
+		{"a removed follower wins without its vote", 5, nil, []int{1, 4}, steps{winsAndVotes(0, 2, 3)}, ""},
+		{"it needs its vote while another leaves", 5, nil, []int{1, 4}, steps{winsAndVotes(2, 3)}, OneVote},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			checker := newProgramChecker(raftiface.AllVoters(c.size))
