@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"strings"
 	"sync/atomic"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
@@ -15,23 +16,26 @@ import (
 const votesSnapshotEvery = 4
 
 // oneVoteAfterSnapshot offers a second vote to replicas that have installed a snapshot: voters that lose their removal
-// or demotion to it, and a new replica.
+// or demotion to it, a new replica and a promoted learner.
 func oneVoteAfterSnapshot(c *cluster.Cluster) {
 	hasLearners := c.Features().Learners
 	hadRival := playRounds(c, rivalAfterSnapshot)
 	hadRivalAfterChange := playRounds(c, rivalAfterSnapshotWithAddition)
 	wasAsked := playRounds(c, askTwiceAfterSnapshot)
-	newcomerAskedIfAdded := playAvoidableRounds(c, askAroundFirstSnapshot)
 	demotedHadRival := hasLearners && playRounds(c, rivalAfterReplacedDemotion)
 	outsiderAskedIfAdded := playAvoidableRounds(c, askTwiceAfterOlderSnapshot)
+	outsiderHadRivalIfOlder := playAvoidableRounds(c, rivalAfterOlderSnapshot)
+	notAskedAround := askAroundSnapshots(c)
 
 	c.RequireInstall()
 	c.Require(hadRival, "no replica that had lost its removal to a snapshot was a candidate with a rival")
 	c.Require(hadRivalAfterChange, "no replica whose snapshot had added a voter was a candidate with a rival")
 	c.Require(wasAsked, "no replica that had lost its removal to a snapshot was asked by two candidates")
-	c.Require(newcomerAskedIfAdded, "no new replica was asked both before and after its first snapshot")
 	c.Require(demotedHadRival || !hasLearners, "no follower that had lost its demotion to a snapshot had a rival")
 	c.Require(outsiderAskedIfAdded, "no new replica was asked twice after a snapshot from before its addition")
+	c.Require(outsiderHadRivalIfOlder, "no new voter had a rival after a snapshot from before its addition")
+	c.Require(len(notAskedAround) == 0, "no replica was asked both before and after %s",
+		strings.Join(notAskedAround, ", or "))
 }
 
 // rivalAfterSnapshot lets a former leader campaign whose removal has been replaced by a snapshot.
@@ -81,32 +85,6 @@ func askTwiceAfterSnapshot(c *cluster.Cluster) (reached bool) {
 	return firstHasAsked && secondHasAsked
 }
 
-// askAroundFirstSnapshot lets a new replica vote, learn of its addition from the winner's snapshot, and then receive
-// the request of the loser. A Raft avoids this state as in [askNonMemberTwice].
-func askAroundFirstSnapshot(c *cluster.Cluster) (reached, avoided bool) {
-	const winner, loser = 0, 1
-	wipeNewcomer(c)
-	if _, ok := addAbsentNewcomer(c); !ok {
-		return false, true
-	}
-	committed := compactLogs(c)
-
-	restartAsRivals(c, winner, loser)
-	requests := awaitRivals(c, winner, loser, committed)
-	winnerHasAsked := deliverRequests(c, requests, winner, newcomer)
-	installed := winWithOneSnapshot(c, requests, winner, loser)
-	if c.Features().PreVote { // Without it, the newcomer would leave the term when it misses the leader.
-		c.Sleep(c.ElectionTimeout()) // A Raft with leases refuses all votes for a while after it hears from a leader.
-	}
-	loserHasAsked := deliverRequests(c, requests, loser, newcomer)
-	c.Unblock(sim.Lose) // Late snapshots belong to other scenarios, and a failure here would end the remaining rounds.
-	c.Commit(1)
-
-	// With an entry of the winner's term, the newcomer would refuse the loser even if it had forgotten its vote.
-	isLoserUpToDate := installed <= committed
-	return winnerHasAsked && installed > 0 && loserHasAsked && isLoserUpToDate, false
-}
-
 // askTwiceAfterOlderSnapshot lets a new replica install a snapshot from before its addition, so that it has a log but
 // is not in its own configuration. It is then asked twice.
 //
@@ -115,8 +93,7 @@ func askAroundFirstSnapshot(c *cluster.Cluster) (reached, avoided bool) {
 func askTwiceAfterOlderSnapshot(c *cluster.Cluster) (reached, avoided bool) {
 	const first, second = 0, 1
 	wipeNewcomer(c)
-	beforeAddition := compactLogs(c)
-	snapshotEvery(c, 0)
+	beforeAddition := keepSnapshots(c)
 	added, ok := addAbsentNewcomer(c)
 	if !ok {
 		snapshotEvery(c, votesSnapshotEvery)
@@ -132,6 +109,29 @@ func askTwiceAfterOlderSnapshot(c *cluster.Cluster) (reached, avoided bool) {
 	wasAsked := askTwice(c, newcomer, first, second, added)
 	snapshotEvery(c, votesSnapshotEvery)
 	return isOlder && isOutsider && wasAsked, wasSent && !isOlder
+}
+
+// rivalAfterOlderSnapshot lets a new voter campaign that has installed a snapshot from before its addition, and has
+// learned of that addition from the entries after it. A Raft avoids this state if it installs only a fresh snapshot.
+func rivalAfterOlderSnapshot(c *cluster.Cluster) (reached, avoided bool) {
+	wipeNewcomer(c)
+	beforeAddition := keepSnapshots(c)
+	c.Connect(newcomer)
+	c.Join(newcomer)
+	committed := c.CommitOnMembers()
+
+	installed := c.Installed(newcomer)
+	isOlder := installed > 0 && installed <= beforeAddition
+	hadRival := isOlder && campaignWithoutRestart(c, newcomer, committed)
+	snapshotEvery(c, votesSnapshotEvery)
+	return hadRival, installed > beforeAddition
+}
+
+// keepSnapshots is [compactLogs], but also turns further snapshots off.
+func keepSnapshots(c *cluster.Cluster) (index int) {
+	index = compactLogs(c)
+	snapshotEvery(c, 0)
+	return index
 }
 
 // connectUntilSnapshot connects the newcomer and waits until it installs a snapshot. Once a leader has sent one, all
@@ -162,31 +162,6 @@ func snapshotEvery(c *cluster.Cluster, n int) {
 	for replica := range c.Size() {
 		c.SnapshotEvery(replica, n)
 	}
-}
-
-// winWithOneSnapshot elects a candidate whose requests are held, and delivers its first snapshot to the newcomer. All
-// later messages to the newcomer are held. It returns the index of the snapshot, or 0 if none was installed.
-func winWithOneSnapshot(c *cluster.Cluster, requests sim.MessageClass, winner, loser int) (index int) {
-	// Entries pass at first, because some leaders send a snapshot only when their entries are rejected.
-	snapshots := sim.ClassOf("snapshots", raftiface.MessageInstallSnapshot)
-	c.BlockIf([]string{"vote requests", "snapshots for the new replica"}, func(_, to int, m *trace.Message) bool {
-		return hasKind(m, raftiface.MessageRequestVote) || to == newcomer && snapshots.Contains(m)
-	})
-	for _, voter := range c.Others(winner, loser, newcomer) {
-		deliverRequests(c, requests, winner, voter)
-	}
-	c.Sleep(2 * c.Heartbeat())
-
-	c.BlockIf([]string{"vote requests", "all messages to the new replica"}, func(_, to int, m *trace.Message) bool {
-		return hasKind(m, raftiface.MessageRequestVote) || to == newcomer
-	})
-	hasInstalled := func() bool { return c.Installed(newcomer) > 0 }
-	deadline := c.Now() + c.ElectionTimeout()
-	for !hasInstalled() && c.Now() < deadline { // A leader may send each chunk only after the reply to the last one.
-		c.DeliverHeld(snapshots, winner, newcomer)
-		c.Until(c.Heartbeat()/2, hasInstalled)
-	}
-	return c.Installed(newcomer)
 }
 
 // loseRemovalToSnapshot is [loseRemoval] with a snapshot in which all replicas are voters. It reports whether the

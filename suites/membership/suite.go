@@ -361,8 +361,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "OneVoteAfterSnapshot",
-			Claim: "A replica has only one vote per term after a snapshot that adds it, precedes its addition, " +
-				"or undoes its removal or demotion.",
+			Claim: "A replica has only one vote per term after a snapshot that adds or promotes it, " +
+				"precedes its addition, or undoes its removal or demotion.",
 			Paper:         "§5.2, §7, thesis §4.2.2",
 			Replicas:      5,
 			Needs:         raftiface.Features{Membership: true, Snapshots: true},

@@ -41,11 +41,16 @@ func oneVoteDuringChange(c *cluster.Cluster) {
 	c.Require(demotedHadRival || !features.Learners, "no follower whose demotion was lost was a candidate with a rival")
 }
 
+// Numbers of rounds for one target state.
+const (
+	usualRounds = 3
+	maxRounds   = 10 // see playUntilReached
+)
+
 // playRounds plays a round several times, because an unexpected timeout may spoil it. It reports whether the round has
 // ever reached its target state.
 func playRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (reached bool)) (reached bool) {
-	const rounds = 3
-	for range rounds {
+	for range usualRounds {
 		c.WithoutStalls(func() {
 			if round(c) {
 				reached = true
@@ -65,6 +70,21 @@ func playAvoidableRounds(c *cluster.Cluster, round func(c *cluster.Cluster) (rea
 		return reached
 	})
 	return everReached || alwaysAvoided
+}
+
+// playUntilReached is like [playAvoidableRounds], but ends with the first round that reaches its target state, and
+// plays more rounds if necessary. Without pre-votes, timeouts spoil about half of the rounds that need a given winner.
+func playUntilReached(c *cluster.Cluster, round func(c *cluster.Cluster) (reached, avoided bool)) (ok bool) {
+	alwaysAvoided := true
+	for played := 1; played <= maxRounds; played++ {
+		var reached, avoided bool
+		c.WithoutStalls(func() { reached, avoided = round(c) })
+		alwaysAvoided = alwaysAvoided && avoided
+		if reached || alwaysAvoided && played == usualRounds {
+			return true
+		}
+	}
+	return false
 }
 
 // askNonMemberTwice adds a disconnected replica with an empty disk, which is then asked twice.

@@ -1,0 +1,137 @@
+package membership
+
+import (
+	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+// In the rounds of this file, the newcomer votes, installs the winner's snapshot, and then receives the loser's
+// request. Its vote must survive the snapshot, whatever that says about its membership.
+
+// A snapshotCase is a kind of snapshot that the newcomer installs between the two requests.
+type snapshotCase struct {
+	name          string // completes "asked both before and after"
+	needsLearners bool
+
+	// isOlder means that the snapshot precedes the change that makes the newcomer a voter. Otherwise it contains it.
+	isOlder bool
+
+	// restarts means that the newcomer restarts between the snapshot and the second request.
+	restarts bool
+
+	// prepare brings the newcomer into its state before that change.
+	prepare func(c *cluster.Cluster)
+}
+
+var snapshotCases = []snapshotCase{
+	{name: "a snapshot with its addition", prepare: wipeNewcomer},
+	{name: "a snapshot from before its addition", prepare: wipeNewcomer, isOlder: true},
+	{name: "a snapshot with its promotion", prepare: makeNewcomerLearner, needsLearners: true},
+}
+
+func makeNewcomerLearner(c *cluster.Cluster) { c.Learn(newcomer) }
+
+// askAroundSnapshots plays each case with and without a restart, because a restart reveals a vote that was lost on
+// disk, but hides one that was lost only in memory. It returns the cases that did not reach their target state.
+func askAroundSnapshots(c *cluster.Cluster) (missed []string) {
+	for _, sc := range snapshotCases {
+		if sc.needsLearners && !c.Features().Learners {
+			continue
+		}
+		if !playUntilReached(c, sc.play) {
+			missed = append(missed, sc.name)
+		}
+
+		sc.restarts = true
+		if !playUntilReached(c, sc.play) {
+			missed = append(missed, sc.name+" and a restart")
+		}
+	}
+	return missed
+}
+
+// play is one round of the case. A Raft avoids its state as in [askNonMemberTwice], and with an older snapshot also as
+// in [askTwiceAfterOlderSnapshot].
+func (sc snapshotCase) play(c *cluster.Cluster) (reached, avoided bool) {
+	sc.prepare(c)
+	beforeChange := 0
+	if sc.isOlder {
+		beforeChange = keepSnapshots(c)
+	}
+	afterChange, ok := addAbsentNewcomer(c)
+	if !ok {
+		snapshotEvery(c, votesSnapshotEvery)
+		return false, true
+	}
+
+	if sc.isOlder {
+		installed, wasSent, wasAsked := sc.ask(c, afterChange)
+		snapshotEvery(c, votesSnapshotEvery)
+		isOlder := installed > 0 && installed <= beforeChange
+		return wasAsked && isOlder, wasSent && !isOlder
+	}
+
+	committed := compactLogs(c)
+	installed, _, wasAsked := sc.ask(c, committed)
+	// With an entry of the winner's term, the newcomer would refuse the loser even if it had forgotten its vote.
+	return wasAsked && installed >= afterChange && installed <= committed, false
+}
+
+// ask delivers the winner's request, its snapshot and the loser's request to the newcomer. It returns the results of
+// [winWithOneSnapshot], and whether both requests have arrived in their term, with logs that reach an index.
+func (sc snapshotCase) ask(c *cluster.Cluster, index int) (installed int, wasSent, wasAsked bool) {
+	const winner, loser = 0, 1
+	restartAsRivals(c, winner, loser)
+	requests := awaitRivals(c, winner, loser, index)
+	winnerHasAsked := deliverRequests(c, requests, winner, newcomer)
+	term := c.Term(newcomer)
+	installed, wasSent = winWithOneSnapshot(c, requests, winner, loser)
+
+	if sc.restarts {
+		c.Reboot(newcomer)
+	}
+	if c.Features().PreVote { // Without it, the newcomer would leave the term when it misses the leader.
+		c.Sleep(c.ElectionTimeout()) // A Raft with leases refuses all votes for a while after it hears from a leader.
+	}
+	isInTerm := c.Term(newcomer) == term
+	loserHasAsked := deliverRequests(c, requests, loser, newcomer)
+
+	c.Unblock(sim.Lose) // Late snapshots belong to other scenarios, and a failure here would end the remaining rounds.
+	c.Commit(1)
+	return installed, wasSent, winnerHasAsked && loserHasAsked && isInTerm
+}
+
+// winWithOneSnapshot elects a candidate whose requests are held, and delivers its first snapshot to the newcomer. All
+// later messages to the newcomer are held. It returns the index of the snapshot, or 0 if none was installed, and
+// whether one was sent.
+func winWithOneSnapshot(c *cluster.Cluster, requests sim.MessageClass, winner, loser int) (index int, wasSent bool) {
+	// Entries pass at first, because some leaders send a snapshot only when their entries are rejected.
+	snapshots := sim.ClassOf("snapshots", raftiface.MessageInstallSnapshot)
+	c.BlockIf([]string{"vote requests", "snapshots for the new replica"}, func(_, to int, m *trace.Message) bool {
+		return hasKind(m, raftiface.MessageRequestVote) || to == newcomer && snapshots.Contains(m)
+	})
+	for _, voter := range c.Others(winner, loser, newcomer) {
+		deliverRequests(c, requests, winner, voter)
+	}
+	c.Sleep(2 * c.Heartbeat())
+
+	c.BlockIf([]string{"vote requests", "all messages to the new replica"}, func(_, to int, m *trace.Message) bool {
+		return hasKind(m, raftiface.MessageRequestVote) || to == newcomer
+	})
+	own := c.Installed(newcomer) // Some Rafts deliver their own snapshot when they start.
+	hasInstalled := func() bool { return c.Installed(newcomer) > own }
+	deadline := c.Now() + c.ElectionTimeout()
+	for !hasInstalled() && c.Now() < deadline { // A leader may send each chunk only after the reply to the last one.
+		if c.DeliverHeld(snapshots, winner, newcomer) {
+			wasSent = true
+		}
+		c.Until(c.Heartbeat()/2, hasInstalled)
+	}
+
+	if !hasInstalled() {
+		return 0, wasSent
+	}
+	return c.Installed(newcomer), wasSent
+}
