@@ -69,8 +69,8 @@ func (sc snapshotCase) play(c *cluster.Cluster) (reached, avoided bool) {
 	if sc.isOlder {
 		installed, wasSent, wasAsked := sc.ask(c, afterChange)
 		snapshotEvery(c, votesSnapshotEvery)
-		isOlder := installed > 0 && installed <= beforeChange
-		return wasAsked && isOlder, wasSent && !isOlder
+		installedOlder := installed > 0 && installed <= beforeChange
+		return wasAsked && installedOlder && lacksNewcomer(c, installed), wasSent && !installedOlder
 	}
 
 	committed := compactLogs(c)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/raftcheck/raftcheck/internal/cluster"
+	"github.com/raftcheck/raftcheck/internal/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -116,15 +117,29 @@ func askTwiceAfterOlderSnapshot(c *cluster.Cluster) (reached, avoided bool) {
 func rivalAfterOlderSnapshot(c *cluster.Cluster) (reached, avoided bool) {
 	wipeNewcomer(c)
 	beforeAddition := keepSnapshots(c)
-	c.Connect(newcomer)
-	c.Join(newcomer)
-	committed := c.CommitOnMembers()
+	if _, ok := addAbsentNewcomer(c); ok {
+		c.Connect(newcomer)
+	}
+	c.Until(c.Timeout(), func() bool { return c.Installed(newcomer) > 0 })
 
 	installed := c.Installed(newcomer)
-	isOlder := installed > 0 && installed <= beforeAddition
-	hadRival := isOlder && campaignWithoutRestart(c, newcomer, committed)
+	if !lacksNewcomer(c, installed) {
+		snapshotEvery(c, votesSnapshotEvery)
+		compactLogs(c) // A replica that refuses the older snapshot may have to wait for the next one.
+		c.CommitOnMembers()
+		return false, installed > beforeAddition
+	}
+
+	hadRival := campaignWithoutRestart(c, newcomer, c.CommitOnMembers())
 	snapshotEvery(c, votesSnapshotEvery)
-	return hadRival, installed > beforeAddition
+	return hadRival, false
+}
+
+// lacksNewcomer reports whether the snapshot with an index has a configuration without the newcomer. Index 0 means that
+// there is no snapshot. With late compaction, a snapshot from before the addition may even precede the removal.
+func lacksNewcomer(c *cluster.Cluster, snapshot int) bool {
+	membersThen := func(r *rules.Checker) raftiface.Membership { return r.MembersAt(snapshot) }
+	return snapshot > 0 && !rules.Ask(c.Observer(), membersThen).Has(newcomer)
 }
 
 // keepSnapshots is [compactLogs], but also turns further snapshots off.
