@@ -37,14 +37,17 @@ func TestLimitsAreNotTheProgramsFault(t *testing.T) {
 	command := asCommand(t, built)
 
 	t.Run("a synced file in /tmp matters only if a restart loses it", func(t *testing.T) {
-		const script = "echo >/tmp/l; sync /tmp/l"
+		// The server sees a host's file in /tmp if its command names it, so these names must not exist there.
+		const file, moved = "/tmp/raftcheck-test-synced", "/tmp/raftcheck-test-moved"
+		const script = "echo >" + file + "; sync " + file
 		r := storeRun{steps: twoSeconds}.on(t, afterScript(command, script+"; touch log", "exits-later"))
 		requireFailure(t, r, rules.ServerError, "it is tired")
 
 		r = storeRun{steps: kills}.on(t, afterScript(command, script, "lock-file"))
-		requireFailure(t, r, rules.Unsimulated, "server 0 had synced /tmp/l, and lost it when it restarted")
+		requireFailure(t, r, rules.Unsimulated, "server 0 had synced "+file+", and lost it when it restarted")
 
-		r = storeRun{steps: kills}.on(t, afterScript(command, script+"; mv /tmp/l /tmp/m; rm /tmp/m", "lock-file"))
+		const removal = "; mv " + file + " " + moved + "; rm " + moved
+		r = storeRun{steps: kills}.on(t, afterScript(command, script+removal, "lock-file"))
 		requireFailure(t, r, rules.Recovery, "")
 	})
 	t.Run("timeout does not excuse a lost write", func(t *testing.T) {
