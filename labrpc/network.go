@@ -31,6 +31,9 @@ type Config struct {
 	// AtMostOnce means that the request of a Call arrives at most once, even if the
 	// conditions duplicate messages.
 	AtMostOnce bool
+	// CallsHang means that a call to an unreachable replica waits until that replica can be reached again, or for seven
+	// seconds. Otherwise it usually fails within 100 ms.
+	CallsHang bool
 	// MaxMessage, if not 0, is the size in bytes of the largest request, reply or datagram. A larger one is lost at
 	// once, and its call fails. What Read adds to [trace.Message.Size] does not count.
 	MaxMessage int

@@ -1,6 +1,7 @@
 package labrpc
 
 import (
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/base/digest"
@@ -9,7 +10,8 @@ import (
 // Many Rafts start a goroutine for each request and retry it until it is answered, as the paper allows (§5.5). During
 // an outage these loops pile up, and if each call failed within failWithin, a few minutes would cost millions of
 // messages. So once a link has such a retry storm, its calls fail only at callLimit, much as in the labs' own Raft
-// tests. When the outage ends, they fail as soon as usual, so recovery takes no longer.
+// tests. When the outage ends, they fail as soon as usual, so recovery takes no longer. With [Config.CallsHang], every
+// outage is like that from its first call.
 
 // A link has a retry storm once stormFailures calls have failed on it within stormWindow of an outage.
 const (
@@ -36,7 +38,7 @@ func (n *Network) failSoonLocked(d *datagram) {
 		switch {
 		case !isUnreachable || d.call.caller.halted:
 			d.call.finishLocked(nil)
-		case link.outage.failures < stormFailures:
+		case !n.config.CallsHang && link.outage.failures < stormFailures:
 			link.outage.count(n.Now())
 			d.call.finishLocked(nil)
 		default:
@@ -59,6 +61,13 @@ func (o *outage) add(d *datagram) {
 		o.waiting = o.waiting[1:]
 	}
 	o.waiting = append(o.waiting, d)
+}
+
+// HasHangingCall reports whether a call waits for the end of an outage of the link.
+func (l *Link) HasHangingCall() bool {
+	l.net.mu.Lock()
+	defer l.net.mu.Unlock()
+	return slices.ContainsFunc(l.outage.waiting, func(d *datagram) bool { return !d.call.finished })
 }
 
 // resetOutageLocked ends the link's retry storm, if it has one. Another one begins if the outage goes on.

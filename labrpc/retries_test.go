@@ -79,3 +79,18 @@ func TestFewRetryLoopsAreNoStorm(t *testing.T) {
 		require.InEpsilon(t, loops*int(outage/(defaultFailWithin/2)), w.Sent(0), 0.1)
 	})
 }
+
+func TestCallsHangUntilTheOutageEnds(t *testing.T) {
+	withNetwork(t, Config{CallsHang: true}, func(w *testNetwork) {
+		w.Link(0, 1).Cut()
+		running := w.startRetryLoops(1)
+		w.Sleep(callLimit + time.Second)
+		require.Equal(t, 2, w.Sent(0))
+		require.True(t, w.Link(0, 1).HasHangingCall())
+
+		w.Link(0, 1).Heal()
+		w.Sleep(defaultFailWithin + time.Millisecond)
+		require.Zero(t, running.Load())
+		require.False(t, w.Link(0, 1).HasHangingCall())
+	})
+}

@@ -14,15 +14,16 @@ const (
 	RepeatedSnapshots Demand = "repeated calls of Snapshot"
 	// DelayedLocks means that goroutines sometimes wait briefly when they use a mutex or a channel.
 	DelayedLocks Demand = "delayed locks"
-	// WholeService means that a recovered cluster must also commit a large command, answer reads at all members that
-	// serve them, and keep a leader.
+	// HangingCalls means that in half of the runs of a Raft, a call to an unreachable replica takes seconds to fail.
+	HangingCalls Demand = "hanging calls"
+	// WholeService means that a recovered cluster must do all that it declares, and not just commit a small command.
 	WholeService Demand = "whole service"
 	// DiskAudit means that copies of the replicas start from earlier disks after the run. See package audit.
 	DiskAudit Demand = "disk audit"
 )
 
 // Demands lists all demands.
-var Demands = []Demand{LimitedBandwidth, RepeatedSnapshots, DelayedLocks, WholeService, DiskAudit}
+var Demands = []Demand{LimitedBandwidth, RepeatedSnapshots, DelayedLocks, HangingCalls, WholeService, DiskAudit}
 
 // Demands reports whether a demand applies to the run, that is, whether it is not waived.
 func (c Config) Demands(d Demand) bool { return !slices.Contains(c.Waived, d) }

@@ -91,6 +91,14 @@ func (s *Sim) DiskOf(node int) DiskContent {
 	return DiskContent{raftState: bytes.Clone(st.raftState), snapshot: bytes.Clone(st.snapshot)}
 }
 
+// SavedSnapshotIndex returns the index of the snapshot on the disk of a node, or 0 if it is not known.
+func (s *Sim) SavedSnapshotIndex(node int) int {
+	st := &s.nodes[node].storage
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.snapshotIndex
+}
+
 // Open returns a new disk with this content, which belongs to no node.
 func (c DiskContent) Open() raftiface.Persister {
 	st := &storage{raftState: bytes.Clone(c.raftState), snapshot: bytes.Clone(c.snapshot)}

@@ -286,5 +286,19 @@ func (s *Sim) Obstacles(among ...int) outcome.Explanation {
 	if s.system.AddConditions != nil {
 		s.system.AddConditions(&now)
 	}
-	return rules.Ask(s.observer, func(c *rules.Checker) outcome.Explanation { return explain.Obstacles(c, now) })
+	e := rules.Ask(s.observer, func(c *rules.Checker) outcome.Explanation { return explain.Obstacles(c, now) })
+	e.Context = append(e.Context, s.describeHangingCalls(now.Connected)...)
+	return e
+}
+
+// describeHangingCalls names the first of the connected replicas that has calls to unreachable ones.
+func (s *Sim) describeHangingCalls(connected []bool) []string {
+	for from, isConnected := range connected {
+		callees := slices.DeleteFunc(s.Others(from), func(to int) bool { return !s.net.Link(from, to).HasHangingCall() })
+		if isConnected && len(callees) > 0 {
+			return []string{fmt.Sprintf("calls of replica %d to the unreachable replicas %v have not returned yet. "+
+				"Such a call can take %v to fail, so nothing else may wait for it", from, callees, HeldCallTimeout)}
+		}
+	}
+	return nil
 }

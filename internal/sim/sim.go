@@ -100,6 +100,8 @@ type Hooks struct {
 	IsSupervised bool
 	// CanPad means that the system obeys [Sim.SnapshotPadding].
 	CanPad bool
+	// CallsHang is [labrpc.Config.CallsHang].
+	CallsHang bool
 
 	// Begin starts the nodes. By default, they start one after the other.
 	Begin func()
@@ -225,6 +227,7 @@ func (s *Sim) open() {
 		Seed:       s.TimingSeed(),
 		Conditions: labrpc.Reliable,
 		AtMostOnce: s.config.Implementation.CallsAtMostOnce,
+		CallsHang:  s.system.CallsHang,
 		MaxMessage: s.messageLimit(),
 		Change:     s.changeMessage,
 		Contents:   s.config.Contents,

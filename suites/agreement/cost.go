@@ -51,14 +51,5 @@ func count(c *cluster.Cluster) {
 			(4*commands+4)*followers+heartbeats(c.Now()-begin))
 		return true
 	})
-	inOneTerm(c, func(leader int) (complete bool) {
-		term, before := c.Term(leader), c.Sent(leader)
-		c.Sleep(time.Second)
-		idle := c.Sent(leader) - before
-		if !c.IsLeader(leader) || c.Term(leader) != term {
-			return false
-		}
-		c.CheckIdleMessages(idle, 2*heartbeats(time.Second)+16)
-		return true
-	})
+	inOneTerm(c, func(leader int) (complete bool) { return c.CheckGoesQuiet(leader, 1) })
 }

@@ -118,8 +118,8 @@ var excludedPromises = map[sim.Guarantee]string{
 	cluster.Handover:  noFeature,
 }
 
-// demands apply in every run of a lab.
-var demands = []sim.Demand{sim.DelayedLocks}
+// demands apply in every run of a lab, unless its [Course] is gentler.
+var demands = []sim.Demand{sim.DelayedLocks, sim.HangingCalls}
 
 var excludedDemands = map[sim.Demand]string{
 	sim.LimitedBandwidth:  mayResend,

@@ -102,7 +102,7 @@ func TestRunsStayWithinProfile(t *testing.T) {
 			}
 
 			for _, seed := range seeds {
-				r := play(t, subject{code}, sc, seed)
+				r := play(t, subject{code, Course{CallsHang: true}}, sc, seed)
 				assert.Nil(t, r.Failure, "%s/%s", suite.Name, sc.Name)
 				if sc.Groups == 0 {
 					assert.Contains(t, sizes, r.Replicas, "%s/%s", suite.Name, sc.Name)

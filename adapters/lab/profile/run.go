@@ -14,18 +14,24 @@ import (
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 )
 
+// A Course has what differs between the courses that use the labs.
+type Course struct {
+	// CallsHang means that its Raft tests let a call to a disconnected peer take seconds.
+	CallsHang bool
+}
+
 // Run tests the Raft and the services of a lab within the profile. It is the whole test of a worker process, with and
 // without -grade. The command chooses the scenarios, see [Excludes].
-func Run(t *testing.T, raft raftiface.Implementation, services []serviceiface.Service) {
+func Run(t *testing.T, course Course, raft raftiface.Implementation, services []serviceiface.Service) {
 	var suites []scenario.Suite
 	for _, suite := range catalog.Rafts() {
 		suites = append(suites, restrict(suite, schedule.Raft))
 	}
-	gotest.Test{System: subject{scenario.Raft(Raft(raft))}}.RunSuites(t, suites...)
+	gotest.Test{System: subject{scenario.Raft(Raft(raft)), course}}.RunSuites(t, suites...)
 
 	for _, s := range services {
 		suite := restrict(catalog.Service(s), schedule.Service)
-		gotest.Test{System: subject{scenario.Service(Service(s))}}.RunSuites(t, suite)
+		gotest.Test{System: subject{scenario.Service(Service(s)), course}}.RunSuites(t, suite)
 	}
 }
 
@@ -74,11 +80,14 @@ func restrict(suite scenario.Suite, kind schedule.System) scenario.Suite {
 }
 
 // A subject is the code of a lab. Its runs make only the demands of the profile.
-type subject struct{ scenario.System }
+type subject struct {
+	scenario.System
+	course Course
+}
 
 func (s subject) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *record.Result {
 	for _, d := range sim.Demands {
-		if !slices.Contains(demands, d) {
+		if !slices.Contains(demands, d) || d == sim.HangingCalls && !s.course.CallsHang {
 			config.Waived = append(config.Waived, d)
 		}
 	}

@@ -1,12 +1,13 @@
-// Package audit checks that a crash at any moment would have left a replica with its term, its vote and its log.
+// Package audit checks that a crash at any moment would have left a replica with its term, its vote, its log and its
+// configuration.
 //
 // A real crash tests one moment, and only if the scenario then brings the right rival. So during a run, an [Auditor]
 // keeps some of the disks that a save is about to overwrite, with what the replica had promised until then. After the
 // run, it starts a copy of the replica from each of them on a network of its own, and compares (copy.go).
 //
-// The audit forges no message. The term and the log show in what the copy says by itself. The request for a second
-// vote comes from a copy of another replica, started from its disk of before that election. No copy runs beside the
-// original, and the run is the same with and without the audit.
+// The audit forges no message. The term, the log and the configuration show in what the copy says by itself. The
+// request for a second vote comes from a copy of another replica, started from its disk of before that election. No
+// copy runs beside the original, and the run is the same with and without the audit.
 package audit
 
 import (
@@ -15,6 +16,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/msg"
@@ -38,6 +40,7 @@ type replica struct {
 
 	// These describe its disk before the latest save.
 	stateSize, snapshotSize int
+	snapshotIndex           int
 	savedAt                 time.Duration
 }
 
@@ -60,6 +63,12 @@ type sample struct {
 	savedAt  time.Duration // when the disk was written
 	promises rules.Promises
 	rivals   []image // nil unless a rival could still win the replica's vote
+
+	// compacted is the index of the snapshot on the disk before its latest save. A Raft may ignore a newer one until it
+	// has saved the state that goes with it.
+	compacted int
+	// configurations are those that the copy may use. It is nil if that snapshot has the initial one.
+	configurations []raftiface.Membership
 }
 
 // A kind of moment stands for the code that has written a disk, and for what that must have preserved. A run has
@@ -90,7 +99,7 @@ func (a *Auditor) NoteStart(env raftiface.Env) {
 
 // NoteOverwrite considers the disk of a replica, which is about to change or to be abandoned, as a sample.
 func (a *Auditor) NoteOverwrite(node int) {
-	a.ask(func(c *rules.Checker) { a.consider(node, c.Promises(node)) })
+	a.ask(func(c *rules.Checker) { a.consider(node, c) })
 }
 
 func (a *Auditor) ask(f func(*rules.Checker)) {
@@ -100,8 +109,9 @@ func (a *Auditor) ask(f func(*rules.Checker)) {
 	})
 }
 
-func (a *Auditor) consider(node int, p rules.Promises) {
+func (a *Auditor) consider(node int, c *rules.Checker) {
 	r := &a.replicas[node]
+	p := c.Promises(node)
 	stateSize, snapshotSize := a.sim.RaftStateSize(node), a.sim.SnapshotSize(node)
 	isContested := p.Vote.IsMade() && p.Vote.Term == a.election.term && p.Log.Term < p.Vote.Term
 	k := kind{
@@ -109,8 +119,11 @@ func (a *Auditor) consider(node int, p rules.Promises) {
 		isTermNew: p.Term.At >= r.savedAt, isLogNew: p.Log.At >= r.savedAt, hasLog: p.Log.IsMade(),
 		isContested: isContested, isVoteNew: isContested && p.Vote.At >= r.savedAt,
 	}
-	now, savedAt := a.sim.Now(), r.savedAt
-	*r = replica{env: r.env, stateSize: stateSize, snapshotSize: snapshotSize, savedAt: now}
+	now, before := a.sim.Now(), *r
+	*r = replica{
+		env: r.env, stateSize: stateSize, snapshotSize: snapshotSize, savedAt: now,
+		snapshotIndex: a.sim.SavedSnapshotIndex(node),
+	}
 	if stateSize == 0 || !p.Term.IsMade() { // A Raft that never saves may have a store of its own.
 		return
 	}
@@ -120,7 +133,11 @@ func (a *Auditor) consider(node int, p rules.Promises) {
 	if rand.New(rand.NewPCG(a.sim.TimingSeed(), uint64(now))).IntN(a.seen[k]) > 0 {
 		return
 	}
-	s := &sample{image: a.imageOf(node), at: now, savedAt: savedAt, promises: p}
+	s := &sample{image: a.imageOf(node), at: now, savedAt: before.savedAt, promises: p}
+	s.compacted = min(before.snapshotIndex, r.snapshotIndex)
+	if !c.MembersAt(s.compacted).Equal(c.MembersAt(0)) {
+		s.configurations = c.MembersFrom(s.compacted)
+	}
 	if isContested {
 		s.rivals = a.election.images
 	}
@@ -164,6 +181,9 @@ func (a *Auditor) Run() {
 	a.ask(func(c *rules.Checker) {
 		for _, s := range a.samples {
 			s.promises = enforced(c, s.promises)
+			if !c.Enforces(outcome.ElectionQuorum) {
+				s.configurations = nil
+			}
 			samples = append(samples, s)
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"time"
 
@@ -69,15 +68,21 @@ func (b *sandbox) forget() {
 	b.sent = nil
 }
 
+func (b *sandbox) messages() []trace.Event {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.sent
+}
+
 // await returns the first message that the selector matches, or nil if none is sent in time.
 func (b *sandbox) await(wanted msg.Selector, timeout time.Duration) *trace.Event {
 	expired := time.After(timeout)
-	for {
-		b.mu.Lock()
-		sent := b.sent
-		b.mu.Unlock()
-		if i := slices.IndexFunc(sent, wanted.Matches); i >= 0 {
-			return &sent[i]
+	matches := wanted.Matcher()
+	for seen := 0; ; {
+		for sent := b.messages(); seen < len(sent); seen++ {
+			if e := &sent[seen]; matches(e.From, e.To, e.Message) {
+				return e
+			}
 		}
 		select {
 		case <-b.news:

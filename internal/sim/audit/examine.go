@@ -2,6 +2,7 @@ package audit
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/rules"
@@ -44,6 +45,9 @@ func (a *Auditor) examine(s *sample) {
 	}
 	if s.promises.Log.IsMade() {
 		b.checkLog()
+	}
+	if s.configurations != nil {
+		b.checkConfiguration(raft)
 	}
 }
 
@@ -101,9 +105,11 @@ func (b *sandbox) checkVote() {
 	}
 }
 
+var campaigns = msg.Any(msg.VoteRequests, msg.PreVotes)
+
 // awaitCampaign returns the first request of the sample's copy for a vote or a pre-vote. A non-voter sends none.
 func (b *sandbox) awaitCampaign() *trace.Event {
-	return b.await(msg.Any(msg.VoteRequests, msg.PreVotes).From(b.sample.env.Me), b.sim.ElectionTimeout())
+	return b.await(campaigns.From(b.sample.env.Me), b.sim.ElectionTimeout())
 }
 
 func (b *sandbox) checkLog() {
@@ -118,6 +124,43 @@ func (b *sandbox) checkLog() {
 		b.fail(outcome.AcknowledgedEntries, "entries", promise,
 			fmt.Sprintf("acknowledged index %d of term %d", promise.Entry.Index, promise.Entry.Term),
 			fmt.Sprintf("campaigns with a log that ends at index %d of term %d", m.Last.Index, m.Last.Term))
+	}
+}
+
+// checkConfiguration checks that the copy asks a quorum for its votes, or is one by itself if it leads. It may ask
+// further replicas, and it need not campaign.
+func (b *sandbox) checkConfiguration(raft raftiface.Raft) {
+	s := b.sample
+	me := s.env.Me
+	request := b.awaitCampaign()
+	b.net.Sleep(b.sim.Heartbeat())
+	var isLeader bool
+	b.call(me, "GetState", func() { _, isLeader = raft.GetState() })
+	if request == nil && !isLeader {
+		return
+	}
+
+	var asked []int
+	for _, other := range b.sim.Others(me) {
+		if slices.ContainsFunc(b.messages(), campaigns.From(me).To(other).Matches) {
+			asked = append(asked, other)
+		}
+	}
+	did := fmt.Sprintf("asks only replicas %v for their votes", asked)
+	if isLeader { // No reply has reached it.
+		asked = nil
+		did = "becomes leader without any other vote"
+	}
+	isQuorum := func(m raftiface.Membership) bool {
+		return m.Quorum(func(i int) bool { return i == me || slices.Contains(asked, i) })
+	}
+	if !slices.ContainsFunc(s.configurations, isQuorum) {
+		b.sim.Report(outcome.Failure{
+			Property: outcome.ElectionQuorum, At: s.at,
+			What: []string{fmt.Sprintf("a crash of replica %d at %.6fs would have lost its configuration: it had saved "+
+				"a snapshot up to index %d, where the members are %v, but a copy that restarts from its disk of that "+
+				"moment %s", me, s.at.Seconds(), s.compacted, s.configurations[0], did)},
+		})
 	}
 }
 

@@ -77,6 +77,7 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 		SnapshotIndex: c.snapshotIndex,
 		Explain:       c.explain,
 		CanPad:        true,
+		CallsHang:     config.Demands(sim.HangingCalls) && config.TimingSeed()%2 == 0,
 	})
 
 	c.Observer().Subscribe(c.view.Observe)
@@ -173,6 +174,5 @@ func (c *Cluster) settle() {
 	key, ok := reader.ReadAll(clients.AnyServer, timeout)
 	c.CheckProgress(ok, "no replica answered a read of key %s within %v after the faults stopped", key, timeout)
 
-	c.WithoutCountingBytes(c.checkLargeCommand)
-	c.checkService()
+	c.checkWholeService()
 }

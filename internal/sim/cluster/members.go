@@ -16,6 +16,11 @@ import (
 // memberCount returns the number of members.
 func (c *Cluster) memberCount() int { return len(c.Members().Members()) }
 
+// hasChangedMembers reports whether a leader has accepted a membership change in this run.
+func (c *Cluster) hasChangedMembers() bool {
+	return rules.Ask(c.Observer(), func(r *rules.Checker) bool { return len(r.MembersFrom(0)) > 1 })
+}
+
 // mayVoteAlone reports whether a configuration with one voter may be in use somewhere.
 func (c *Cluster) mayVoteAlone() bool { return rules.Ask(c.Observer(), (*rules.Checker).MayVoteAlone) }
 

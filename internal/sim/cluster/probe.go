@@ -118,8 +118,8 @@ func (c *Cluster) checkGuarantees(guarantees []sim.Guarantee, absent []int, susp
 			c.probeHandover()
 		}
 	}
-	if len(c.Members().Voters) < c.Size() { // Otherwise the end of the run checks the same.
-		c.checkService()
+	if c.Demands(sim.WholeService) && len(c.Members().Voters) < c.Size() { // The run may end with other members.
+		c.checkSteadyService()
 	}
 	if slices.Contains(guarantees, Grows) {
 		c.probeGrowth()
@@ -268,8 +268,7 @@ func (c *Cluster) recoverWithout(absent []int, mode recoveryMode) {
 
 // awaitRecovery is the timed part of recoverWithout. It waits for a leader, a commit and the end of joint consensus.
 func (c *Cluster) awaitRecovery(absent []int, mode recoveryMode) {
-	hasFixedMembers := rules.Ask(c.Observer(), func(r *rules.Checker) bool { return len(r.MembersFrom(0)) == 1 })
-	if hasFixedMembers {
+	if !c.hasChangedMembers() {
 		c.CheckOneLeader() // Otherwise removed replicas may delay the election.
 	}
 

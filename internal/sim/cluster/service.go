@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,21 +10,46 @@ import (
 )
 
 // One commit shows little: a leader may step down right after it, or refuse the next, larger command. So a cluster that
-// has recovered must offer its whole service, in whatever configuration the run has left it.
+// has recovered must offer its whole service, in whatever configuration the run has left it. Each check in this file
+// begins on a cluster without faults whose members have just applied a command.
 
 const (
 	// steadyTenure is how long some leader of a healthy cluster stays: two of the reference's election timeouts.
 	steadyTenure = 1200 * time.Millisecond
 	// largeCommandBytes exceeds the smaller limits that libraries have for batches and for uncommitted entries.
 	largeCommandBytes = 20_000
+	// maxBusySeconds is how long a leader may still be working off the faults.
+	maxBusySeconds = 4
 )
 
-// checkService checks a cluster without faults whose members have just applied a command. It adds nothing to the log,
-// unless reads do.
-func (c *Cluster) checkService() {
+// checkWholeService ends a run. It asks the present leader first, because an election resets what that one has got
+// wrong. Likewise, a membership change resets what followers have concluded from earlier ones.
+func (c *Cluster) checkWholeService() {
 	if !c.Demands(sim.WholeService) {
 		return
 	}
+	c.WithoutCountingBytes(c.checkLargeCommand)
+	c.checkSteadyService()
+	if c.FaultsInEffect() == 0 && !c.hasChangedMembers() {
+		return // This is a fresh cluster, on which other scenarios test the rest.
+	}
+
+	c.Note("the cluster must offer its whole service")
+	c.WithoutCountingBytes(func() {
+		c.checkSnapshot()
+		c.SplitVote()
+		if c.Features().Membership {
+			c.probeChanges()
+		}
+		if voters := c.Members().Voters; c.Features().LeaderTransfer {
+			c.probeTransfers(voters[c.Rand.IntN(len(voters))])
+			c.commitWithin(c.probeTimeout(), newValue, c.memberCount)
+		}
+	})
+}
+
+// checkSteadyService adds nothing to the log, unless reads do.
+func (c *Cluster) checkSteadyService() {
 	if c.HasFollowerReads() {
 		for _, member := range c.Members().Members() {
 			c.checkAnswersReads(member)
@@ -57,7 +83,9 @@ func (c *Cluster) checkSomeLeaderStays() {
 		if leader < 0 {
 			return false
 		}
-		c.Sleep(tenure)
+		end := c.Now() + tenure
+		c.CheckGoesQuiet(leader, maxBusySeconds)
+		c.Sleep(max(0, end-c.Now()))
 		return c.Leads(leader, term) || !c.canSpare(absent)
 	})
 	c.CheckProgress(stayed, "no leader stayed for %v within %v without faults; the members are %v",
@@ -65,11 +93,55 @@ func (c *Cluster) checkSomeLeaderStays() {
 	c.Separate(nil)
 }
 
-// checkLargeCommand belongs at the end of a run, because the command makes every later save slower.
-func (c *Cluster) checkLargeCommand() {
-	if c.Demands(sim.WholeService) {
-		c.Note("the cluster must commit a command of %d bytes", largeCommandBytes)
-		value := fmt.Sprint("v", c.commands.Add(1))
-		c.commitWithin(c.probeTimeout(), strings.Repeat(value, largeCommandBytes/len(value)), c.memberCount)
+// CheckGoesQuiet warns if a leader without commands sends much more than its heartbeats, in each of some seconds. It
+// reports whether the leader has stayed.
+func (c *Cluster) CheckGoesQuiet(leader, seconds int) (stays bool) {
+	const slack = 16
+	term := c.Term(leader)
+	limit := 2*(c.Size()-1)*(int(time.Second/c.Heartbeat())+1) + slack
+	var sent int
+	for range seconds {
+		before := c.Sent(leader)
+		c.Sleep(time.Second)
+		sent = c.Sent(leader) - before
+		if !c.Leads(leader, term) {
+			return false
+		}
+		if sent <= limit {
+			break
+		}
 	}
+	c.CheckIdleMessages(sent, limit)
+	return true
+}
+
+// checkLargeCommand belongs at the end of a run, because the command makes later saves slower.
+func (c *Cluster) checkLargeCommand() {
+	c.Note("the cluster must commit a command of %d bytes", largeCommandBytes)
+	value := fmt.Sprint("v", c.commands.Add(1))
+	c.commitWithin(c.probeTimeout(), strings.Repeat(value, largeCommandBytes/len(value)), c.memberCount)
+}
+
+// checkSnapshot lets a member miss entries that the others compact, if the services of the run take snapshots.
+func (c *Cluster) checkSnapshot() {
+	leader, _ := c.newestLeader(c.Others())
+	followers := slices.DeleteFunc(c.Members().Members(), func(i int) bool { return i == leader })
+	if c.defaultSnapshotEvery == 0 || len(followers) == 0 {
+		return
+	}
+	absent := []int{followers[c.Rand.IntN(len(followers))]}
+	if leader < 0 || !c.canSpare(absent) {
+		return
+	}
+
+	c.Separate(absent)
+	c.StartMany(leader, c.TrailingEntriesToMiss())
+	for _, i := range c.Others(absent...) {
+		c.snapshotEvery[i].Store(1)
+	}
+	c.commitWithin(c.probeTimeout(), newValue, func() int { return c.memberCount() - 1 })
+	c.Step()
+	c.resetSnapshots()
+	c.Separate(nil)
+	c.upToDate = c.commitWithin(c.probeTimeout(), newValue, c.memberCount)
 }

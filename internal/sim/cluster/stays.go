@@ -9,17 +9,16 @@ import (
 )
 
 // Raft may elect another leader at any time, for example after a late heartbeat. So one unexpected election does not
-// show that the scenario caused it. A run only fails if this happens twice, and if the cluster then keeps its leader
-// without faults for much longer.
+// show that the scenario caused it. A run only fails if this happens twice. A control experiment then shows what is
+// wrong: either the cluster keeps its leader without faults for much longer, or it cannot keep one at all.
 
 // controlFactor is the length of the control experiment, as a multiple of the scenario's duration so far. The cluster
 // must keep one leader for that long without faults before the scenario is blamed for its elections.
 const controlFactor = 3
 
 // CheckStays reports whether a replica is still leader of a term. The first unexpected election of a run is tolerated.
-// The second one fails the scenario, or ends it with its target state not reached if leaders also change without
-// faults. A scenario therefore needs several rounds, each of which looks up the leader just before its fault. meanwhile
-// is a format for args that describes the fault, starting with "after" or "when".
+// The second one fails the scenario, which therefore needs several rounds, each of which looks up the leader just
+// before its fault. meanwhile is a format for args that describes the fault, starting with "after" or "when".
 func (c *Cluster) CheckStays(leader, term int, meanwhile string, args ...any) (stays bool) {
 	stays = c.Leads(leader, term)
 	if !stays {
@@ -44,7 +43,11 @@ func (c *Cluster) recordUnexpectedElection(fact string) {
 	}
 	// Stay well below the hour of virtual time after which the simulator gives up on a scenario.
 	control := min(controlFactor*at, 20*time.Minute).Round(time.Second)
-	c.Require(c.runControlExperiment(control), "the leader changes even without faults")
+	isStable := c.runControlExperiment(control)
+	if !isStable {
+		c.Fail(outcome.Progress, fmt.Sprintf("the leader changed even without faults, within %v", control),
+			fmt.Sprintf("with faults, at %.6fs, %s", at.Seconds(), fact), c.firstElection)
+	}
 	stayed := fmt.Sprintf("afterwards, without faults, a leader remained stable for %v", control)
 	c.FailWith(outcome.Failure{Property: outcome.Progress, At: at, What: []string{fact, c.firstElection, stayed}})
 }

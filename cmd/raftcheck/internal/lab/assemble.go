@@ -210,6 +210,7 @@ func (m *module) writeTest() error {
 		constants: map[string]bool{
 			"asksBeforeInstalling": asks,
 			"skipsBehindSnapshots": skips,
+			"callsHang":            m.c.course().CallsHang,
 			"electionsOnly":        m.c.electionsOnly,
 			"snapshotUnwritten":    m.c.lacks("Snapshot"),
 		},

@@ -2,7 +2,10 @@ package lab
 
 import (
 	"go/ast"
+	"go/types"
+	"slices"
 
+	"github.com/raftcheck/raftcheck/adapters/lab/profile"
 	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
@@ -33,4 +36,23 @@ func (c *checkout) unassignedParts() (parts []string) {
 		return parts
 	}
 	return append(parts, snapshotPart)
+}
+
+// mitModules are the module paths of MIT's skeletons, whose Raft tests all turn on long delays.
+var mitModules = []string{"6.824", "6.5840"}
+
+// course describes the course by the checkout's tester, or by its module if it has no tester.
+func (c *checkout) course() (course profile.Course) {
+	if !slices.ContainsFunc(c.labs, func(s source) bool { return s.declares(testerTypes...) }) {
+		return profile.Course{CallsHang: slices.Contains(mitModules, c.module)}
+	}
+	for _, s := range c.labs {
+		for n := range ast.Preorder(s.file) {
+			call, ok := n.(*ast.CallExpr)
+			if ok && len(call.Args) == 1 && (selects(call.Fun, "LongDelays") || selects(call.Fun, "SetLongDelays")) {
+				course.CallsHang = course.CallsHang || types.ExprString(call.Args[0]) == "true"
+			}
+		}
+	}
+	return course
 }

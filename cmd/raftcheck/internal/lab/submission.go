@@ -44,6 +44,7 @@ func (b *builder) buildSubmission(ctx context.Context) (output []byte, err error
 func (b *builder) submission(c *checkout, hasSnapshots bool) judge.Submission {
 	s := judge.Submission{
 		Binary: filepath.Join(b.binaryDir(), testPackage),
+		Course: c.course(),
 		Raft:   glue.Description{Name: c.raftDir(), ElectionsOnly: c.electionsOnly, Snapshots: hasSnapshots},
 	}
 	if c.tinyKV {

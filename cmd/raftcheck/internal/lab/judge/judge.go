@@ -24,6 +24,7 @@ const Package = project.Command + "/internal/lab/judge/main"
 type Submission struct {
 	// Binary is the path of its code, built for simulated machines.
 	Binary   string
+	Course   profile.Course
 	Raft     glue.Description
 	Services []Service
 }
@@ -69,7 +70,7 @@ func (s Submission) run(t *testing.T) {
 		}
 		services = append(services, remote.Service(s.Binary, service))
 	}
-	profile.Run(t, remote.Raft(s.Binary, s.Raft.Implementation(nil)), services)
+	profile.Run(t, s.Course, remote.Raft(s.Binary, s.Raft.Implementation(nil)), services)
 }
 
 // reportFit is [glue.Fit.Report] for what the submission says about itself.

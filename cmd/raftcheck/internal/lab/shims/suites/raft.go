@@ -31,6 +31,7 @@ const asksBeforeInstalling = false
 const skipsBehindSnapshots = false
 const electionsOnly = false
 const snapshotUnwritten = false
+const callsHang = false
 
 func implementation() raftiface.Implementation { return glue.Implementation(checkout) }
 

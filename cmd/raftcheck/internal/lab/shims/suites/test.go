@@ -12,6 +12,8 @@ import (
 // services are added by the other files.
 var services []serviceiface.Service
 
-func TestRaft(t *testing.T) { profile.Run(t, implementation(), services) }
+func TestRaft(t *testing.T) {
+	profile.Run(t, profile.Course{CallsHang: callsHang}, implementation(), services)
+}
 
 func TestFits(t *testing.T) { fit().Report() }
