@@ -352,8 +352,8 @@ var Suite = scenario.Suite{
 		},
 		{
 			Name: "OneVoteDuringChange",
-			Claim: "A replica has only one vote per term while it is being added, promoted or removed, " +
-				"also across a crash and after a lost demotion.",
+			Claim: "A replica has only one vote per term while a change is uncommitted, after a lost demotion, " +
+				"and if it does not know the candidate.",
 			Paper:    "§5.2, §6, thesis §4.2.2",
 			Replicas: 5, Members: 4,
 			Needs: single,

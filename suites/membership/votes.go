@@ -3,55 +3,61 @@ package membership
 import (
 	"slices"
 
-	"github.com/raftcheck/raftcheck/internal/check/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/sim/cluster"
+	"github.com/raftcheck/raftcheck/labrpc/msg"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
-// The rounds in this file bring the requests of two candidates together in one term. They assume nothing about the
-// replies, because the protocol invariants catch a second vote.
+// The rounds in this file only reach states that other scenarios pass through without an election. A split vote then
+// shows whether a replica remembers its own vote, and the audit of the disks whether it remembers that for another.
 
-// newcomer is the replica that is not a member at the start of oneVoteDuringChange.
-const newcomer = 4
-
-// oneVoteDuringChange offers a second vote to replicas that have missed an addition or a promotion, to a voter that has
-// just joined, to voters whose removal is uncommitted or lost, and to one whose demotion is lost.
-func oneVoteDuringChange(c *cluster.Cluster) {
-	c.Play(
-		cluster.Round{Name: "non-member", Run: askNonMemberTwice,
-			Missed: "no replica that had missed its own addition was asked by two candidates"},
-		cluster.Round{Name: "unknown candidate", Run: askForUnknownCandidate,
-			Missed: "no voter was asked by an unknown candidate and by its rival"},
-		cluster.Round{Name: "promoted learner", Run: askLearnerTwice, Needs: needsLearners,
-			Missed: "no learner was asked by two candidates in one term"},
-		cluster.Round{Name: "new voter", Run: rivalOfNewVoter,
-			Missed: "no new voter was a candidate in the same term as another replica"},
-		cluster.Round{Name: "leaving leader", Run: rivalOfLeavingLeader,
-			Missed: "no leader that had appended its removal asked another candidate for its vote"},
-		cluster.Round{Name: "lost removal", Run: rivalAfterLostRemoval,
-			Missed: "no replica whose removal was lost was a candidate in the same term as another"},
-		cluster.Round{Name: "outgoing voters", Run: rivalsInJoint, Needs: raftiface.Features{JointConsensus: true},
-			Missed: "no two outgoing voters were candidates in one term"},
-		cluster.Round{Name: "removed and added", Run: askRemovedTwice,
-			Missed: "no leader that had been removed and added again was asked by two candidates"},
-		cluster.Round{Name: "lost demotion", Run: rivalAfterLostDemotion, Needs: needsLearners,
-			Missed: "no follower whose demotion was lost was a candidate with a rival"})
-}
+const (
+	// newcomer is the replica that the rounds add and remove.
+	newcomer = 4
+	// votesSnapshotEvery is the snapshot interval of oneVoteAfterSnapshot, in indexes.
+	votesSnapshotEvery = 4
+)
 
 var needsLearners = raftiface.Features{Learners: true}
 
-// askNonMemberTwice adds a disconnected replica with an empty disk, which is then asked twice.
-//
-// A Raft avoids this state if its leaders add a voter only after it has caught up.
-func askNonMemberTwice(c *cluster.Cluster) cluster.Outcome {
-	const first, second = 0, 1
-	wipeNewcomer(c)
-	added, ok := addAbsentNewcomer(c)
-	if !ok {
-		return cluster.Avoided
+func oneVoteDuringChange(c *cluster.Cluster) {
+	c.Play(
+		cluster.Round{Name: "unknown candidate", Run: voteForUnknownCandidate,
+			Missed: "no voter that had missed an addition elected the new voter"},
+		cluster.Round{Name: "uncommitted change", Run: splitVoteDuringChange,
+			Missed: "no vote was split while a change was uncommitted"},
+		cluster.Round{Name: "restarted new voter", Run: splitVoteAfterRestart,
+			Missed: "no new voter was a candidate in a split vote after a restart"},
+		cluster.Round{Name: "lost demotion", Needs: needsLearners, Run: lostChange{take: demote}.play,
+			Missed: "no follower whose demotion was lost was a candidate in a split vote"})
+}
+
+func oneVoteAfterSnapshot(c *cluster.Cluster) {
+	c.Play(
+		cluster.Round{Name: "addition in a snapshot", Prepare: wipeNewcomer, Run: voteBeforeSnapshot,
+			Missed: "no new voter took part in an election before its first snapshot"},
+		cluster.Round{Name: "addition after a snapshot", Prepare: wipeNewcomer, Run: voteBeforeOlderSnapshot,
+			Missed: "no new voter took part in an election before a snapshot without its addition"},
+		cluster.Round{Name: "promotion in a snapshot", Needs: needsLearners,
+			Prepare: func(c *cluster.Cluster) { c.Learn(newcomer) }, Run: voteBeforeSnapshot,
+			Missed: "no learner took part in an election before the snapshot with its promotion"},
+		cluster.Round{Name: "removal lost to a snapshot", Run: lostChange{take: remove, toSnapshot: true}.play,
+			Missed: "no replica that had lost its removal to a snapshot was a candidate in a split vote"},
+		cluster.Round{Name: "demotion lost to a snapshot", Needs: needsLearners,
+			Run:    lostChange{take: demote, toSnapshot: true}.play,
+			Missed: "no replica that had lost its demotion to a snapshot was a candidate in a split vote"})
+	c.RequireInstall()
+}
+
+// voteForUnknownCandidate adds a voter while another one is disconnected, and elects the former with the latter's vote.
+func voteForUnknownCandidate(c *cluster.Cluster) cluster.Outcome {
+	const voter = 0
+	c.Remove(newcomer)
+	if !addNewcomerWithout(c, voter) {
+		return cluster.Played
 	}
-	return cluster.ReachedIf(askTwice(c, newcomer, first, second, added))
+	return electWith(c, newcomer, voter)
 }
 
 // wipeNewcomer removes the newcomer, disconnects it, and restarts it with an empty disk.
@@ -63,199 +69,136 @@ func wipeNewcomer(c *cluster.Cluster) {
 	c.Restart(newcomer)
 }
 
-// addAbsentNewcomer adds the newcomer while it is disconnected, and returns the index of a later command. If the leader
-// does not make that change, the newcomer is connected and joins as usual.
-func addAbsentNewcomer(c *cluster.Cluster) (index int, ok bool) {
-	index, ok = addVoterWithout(c, newcomer)
-	if !ok {
-		c.Join(newcomer) // The leader may still be adding it, and the next round must only wipe a removed replica.
-	}
-	return index, ok
-}
-
-// askRemovedTwice lets a leader remove itself, because other replicas may never learn of their removal. It is added
-// again while it is disconnected, and then asked twice. A Raft avoids this state as in [askNonMemberTwice].
+// voteBeforeSnapshot makes the disconnected newcomer a voter. It returns in an election, and then needs a snapshot.
 //
-// A leader that transfers leadership instead may not learn of its removal either. If the Raft has snapshots,
-// [askTwiceAfterOlderSnapshot] still asks a replica that is not in its own stored configuration.
-func askRemovedTwice(c *cluster.Cluster) cluster.Outcome {
-	c.Change(raftiface.AllVoters(c.Size()))
-	c.CommitOnMembers()
-	former := c.CheckOneLeader()
-	c.Remove(former)
-	c.Disconnect(former)
-	c.CommitOnMembers()
-
-	if !promotedAway(c, c.CheckOneLeader(c.Others(former)...), former) {
-		c.Connect(former)
-		c.Join(former)
+// A Raft avoids this state if its leaders add a voter only after it has caught up.
+func voteBeforeSnapshot(c *cluster.Cluster) cluster.Outcome {
+	const candidate = 0
+	if !addNewcomerWithout(c, newcomer) {
+		c.Join(newcomer) // The leader may still be adding it, and the next round must only wipe a removed replica.
 		return cluster.Avoided
 	}
-	added := c.Commit(c.Size() - 1)
-	return cluster.ReachedIf(askTwice(c, former, c.NextAfter(former, 1), c.NextAfter(former, 2), added))
+	compactLogs(c)
+	return electWith(c, candidate, newcomer)
 }
 
-// askForUnknownCandidate adds a voter while another one is disconnected. That one is then asked twice, first by the
-// candidate that it does not know.
-func askForUnknownCandidate(c *cluster.Cluster) cluster.Outcome {
-	const voter, rival = 0, 1
-	c.Remove(newcomer)
-	added, ok := addVoterWithout(c, voter)
-	return cluster.ReachedIf(ok && askTwice(c, voter, newcomer, rival, added))
+// voteBeforeOlderSnapshot is [voteBeforeSnapshot] with snapshots in which the newcomer is not a member.
+func voteBeforeOlderSnapshot(c *cluster.Cluster) cluster.Outcome {
+	snapshotEvery := func(n int) {
+		for replica := range c.Size() {
+			c.SnapshotEvery(replica, n)
+		}
+	}
+	compactLogs(c)
+	snapshotEvery(0)
+	outcome := voteBeforeSnapshot(c)
+	snapshotEvery(votesSnapshotEvery)
+	return outcome
 }
 
-// askLearnerTwice promotes a disconnected learner, which is then asked twice.
-func askLearnerTwice(c *cluster.Cluster) cluster.Outcome {
-	const first, second = 0, 1
-	c.Learn(newcomer)
-	promoted, ok := addVoterWithout(c, newcomer)
-	return cluster.ReachedIf(ok && askTwice(c, newcomer, first, second, promoted))
-}
-
-// addVoterWithout disconnects a replica, makes the newcomer a voter, and returns the index of a later command. If the
-// leader does not make the change, the replica is connected again.
-func addVoterWithout(c *cluster.Cluster, absent int) (index int, ok bool) {
+// addNewcomerWithout disconnects a replica and makes the newcomer a voter. If the leader does not make that change, the
+// replica is connected again.
+func addNewcomerWithout(c *cluster.Cluster, absent int) (isAdded bool) {
 	c.CommitOnMembers()
 	c.Disconnect(absent)
 	if !promotedAway(c, c.CheckOneLeader(c.Others(absent, newcomer)...), newcomer) {
 		c.Connect(absent)
 		c.CommitOnMembers() // The change may still be in the log, and must not take effect during the next round.
-		return 0, false
+		return false
 	}
-	return c.Commit(c.Size() - 1), true
+	c.Commit(c.Size() - 1)
+	return true
 }
 
-// askTwice delivers the requests of two candidates for one term to a voter, which crashes between them. It reports
-// whether both have arrived, with logs that reach an index.
-func askTwice(c *cluster.Cluster, voter, first, second, index int) (reached bool) {
-	rivals := restartAsRivals(c, first, second)
-	rivals.await(index)
-	firstHasAsked := rivals.ask(first, voter)
-	c.Reboot(voter)
-	c.Sleep(c.ElectionTimeout()) // A Raft with leases refuses all votes for a while after its start.
-	secondHasAsked := rivals.ask(second, voter)
-	rivals.end(sim.Deliver)
-	return firstHasAsked && secondHasAsked
-}
-
-// rivalOfNewVoter lets the voter campaign that was added last. After a restart, it may not know that this change is
-// committed.
-func rivalOfNewVoter(c *cluster.Cluster) cluster.Outcome {
-	c.Join(newcomer) // unless it has been promoted already
-	committed := c.CommitOnMembers()
-	rival := c.Rand.IntN(newcomer)
-	rivals := restartAsRivals(c, newcomer, rival)
-	return cluster.ReachedIf(rivals.exchangeRequests(committed))
-}
-
-// rivalOfLeavingLeader lets a former leader campaign that has appended its own removal, and ask another candidate for
-// its vote. That rival asks in return only if it has not adopted the new configuration.
-//
-// A Raft avoids this state if it never campaigns after its removal, or transfers leadership before it appends it.
-func rivalOfLeavingLeader(c *cluster.Cluster) cluster.Outcome {
-	leader, committed := unheardLeader(c)
-	accepted := c.AskChange(leader, c.Members().Without(leader))
-	c.Sleep(c.Heartbeat())
-
-	rival := c.NextAfter(leader, 1)
-	term := c.Term(leader)
-	hasTransferred := slices.ContainsFunc(c.Others(leader), func(other int) bool { return c.Term(other) > term })
-	rivals := restartAsRivals(c, leader, rival)
-	rivals.await(committed + 1)
-	abstains := c.Term(leader) <= term && c.Term(rival) > term
-
-	hasAsked := rivals.ask(leader, rival)
-	rivals.ask(rival, leader)
-	rivals.end(sim.Deliver)
-	return cluster.ReachedIf(accepted && hasAsked).AvoidedIf(accepted && (abstains || hasTransferred))
-}
-
-// rivalAfterLostRemoval lets a former leader campaign whose removal has been overwritten.
-func rivalAfterLostRemoval(c *cluster.Cluster) cluster.Outcome {
-	c.Change(raftiface.AllVoters(c.Size()))
-	former, committed, accepted := loseRemoval(c, func() { c.Commit(c.Size() - 1) })
-	return cluster.ReachedIf(accepted && campaignWithoutRestart(c, former, committed))
-}
-
-// loseRemoval asks a disconnected leader to remove itself, calls meanwhile, and then lets that leader catch up.
-// It returns the former leader, the index of the last command, and whether the request was accepted.
-func loseRemoval(c *cluster.Cluster, meanwhile func()) (former, committed int, accepted bool) {
+// electWith lets a disconnected voter return when a candidate asks for its vote.
+func electWith(c *cluster.Cluster, candidate, voter int) cluster.Outcome {
+	c.Reboot(c.Others(voter)...)
+	isElected := c.Elect(candidate, c.Others(candidate)...)
+	c.Heal()
 	c.CommitOnMembers()
-	former = c.CheckOneLeader(c.Members().Voters...)
-	c.Disconnect(former)
-	accepted = c.AskChange(former, c.Members().Without(former))
-	meanwhile()
-	c.Connect(former)
-	return former, c.CommitOnMembers(), accepted
+	return cluster.ReachedIf(isElected)
 }
 
-// rivalAfterLostDemotion lets a follower campaign whose demotion has been overwritten.
-func rivalAfterLostDemotion(c *cluster.Cluster) cluster.Outcome {
-	follower, wasStored := loseDemotion(c)
-	c.Connect(follower)
-	committed := c.CommitOnMembers()
-	return cluster.ReachedIf(wasStored && campaignWithoutRestart(c, follower, committed))
-}
-
-// loseDemotion asks a leader to demote the only follower that it can reach, and lets the others replace that entry. It
-// returns the follower, which is still disconnected and is never the newcomer, and whether it had stored the entry.
-//
-// Unlike [loseRemoval], it works for leaders that transfer leadership instead of appending their own removal. It uses a
-// demotion because a leader need not send anything to a follower that it removes.
-func loseDemotion(c *cluster.Cluster) (follower int, wasStored bool) {
+// splitVoteDuringChange splits the vote while the followers have a change that the leader cannot commit. It adds the
+// newcomer. With joint consensus, it also removes a follower.
+func splitVoteDuringChange(c *cluster.Cluster) cluster.Outcome {
 	c.Change(raftiface.AllVoters(c.Size()))
-	committed := c.CommitOnMembers()
-	leader := c.CheckOneLeader()
-	follower = c.Others(leader, newcomer)[0]
-	c.Separate([]int{leader, follower})
-	accepted := c.AskChange(leader, c.Members().WithLearner(follower))
-	c.Sleep(c.Heartbeat()) // This is all the time that a Raft gets if its replies cannot be decoded.
+	c.Remove(newcomer)
+	c.CommitOnMembers()
+	leader := c.CheckOneLeader(c.Members().Voters...)
+	to := c.Members().WithVoter(newcomer)
+	if c.Features().JointConsensus {
+		to = to.Without(c.Others(leader, newcomer)[0])
+	}
 
-	hasAcknowledged := func(r *rules.Checker) bool { return r.MayHaveAcknowledged(follower, leader, committed+1) }
-	wasStored = accepted && c.Until(c.ElectionTimeout(), func() bool {
-		return rules.Ask(c.Observer(), hasAcknowledged)
-	})
+	replies := c.Hold(msg.Replies.From(c.Others(leader, newcomer)...).To(leader))
+	accepted := c.AskChange(leader, to)
+	c.Sleep(2 * c.Heartbeat())
+	candidates := c.SplitVote()
+	replies.End(sim.Lose)
+	c.Commit(1)
+	return cluster.ReachedIf(accepted && len(candidates) > 1)
+}
+
+// splitVoteAfterRestart restarts all replicas after an addition. They may not know that it is committed.
+func splitVoteAfterRestart(c *cluster.Cluster) cluster.Outcome {
+	c.Remove(newcomer)
+	c.Join(newcomer)
+	c.CommitOnMembers()
+	c.Reboot(c.Others()...)
+	candidates := c.SplitVote()
+	c.CommitOnMembers()
+	return cluster.ReachedIf(slices.Contains(candidates, newcomer))
+}
+
+// A lostChange is one that a leader sends to a single follower, and that the others replace.
+type lostChange struct {
+	// take returns a configuration that takes the vote of a victim.
+	take func(from raftiface.Membership, leader, follower int) (to raftiface.Membership, victim int)
+	// toSnapshot means that the victim learns of the loss from a snapshot, which has other members than it knows.
+	toSnapshot bool
+}
+
+// remove takes the leader, because it need not send anything to a follower that it removes.
+func remove(from raftiface.Membership, leader, _ int) (raftiface.Membership, int) {
+	return from.Without(leader), leader
+}
+
+func demote(from raftiface.Membership, _, follower int) (raftiface.Membership, int) {
+	return from.WithLearner(follower), follower
+}
+
+// play splits the vote after the victim has caught up.
+func (l lostChange) play(c *cluster.Cluster) cluster.Outcome {
+	c.Change(raftiface.AllVoters(c.Size()))
+	c.CommitOnMembers()
+	leader := c.CheckOneLeader()
+	follower := c.Others(leader, newcomer)[0]
+	to, victim := l.take(c.Members(), leader, follower)
+	c.Separate([]int{leader, follower})
+	accepted := c.AskChange(leader, to)
+	c.Sleep(2 * c.Heartbeat())
 
 	c.Disconnect(leader, follower)
 	c.Commit(c.Size() - 2)
-	c.Connect(leader)
+	c.Heal()
+	c.Disconnect(victim)
 	c.Commit(c.Size() - 1)
-	return follower, wasStored
-}
-
-// campaignWithoutRestart lets a follower campaign against a rival, and reports whether they exchange requests with logs
-// that reach an index. Only the leader restarts, so the follower keeps whatever it has concluded from a lost entry.
-func campaignWithoutRestart(c *cluster.Cluster, follower, index int) (reached bool) {
-	leader := c.CheckOneLeader()
-	if leader == follower {
-		return false
+	if l.toSnapshot {
+		c.Remove(c.Others(victim)[0])
+		compactLogs(c)
 	}
-	rival := c.Others(follower, leader)[0]
-	rivals := holdElections(c, follower, rival)
-	c.Reboot(leader)
-	return rivals.exchangeRequests(index)
+	c.Connect(victim)
+	c.CommitOnMembers()
+
+	candidates := c.SplitVote()
+	c.CommitOnMembers()
+	return cluster.ReachedIf(accepted && slices.Contains(candidates, victim))
 }
 
-// rivalsInJoint lets two replicas campaign that are only outgoing voters of an uncommitted joint configuration.
-func rivalsInJoint(c *cluster.Cluster) cluster.Outcome {
-	leader, committed := unheardLeader(c)
-	first, second := c.NextAfter(leader, 1), c.NextAfter(leader, 2)
-	accepted := c.AskChange(leader, c.Members().Without(first).Without(second))
-	c.Sleep(c.Heartbeat())
-
-	rivals := restartAsRivals(c, first, second)
-	exchanged := rivals.exchangeRequests(committed + 1)
-	return cluster.ReachedIf(accepted && exchanged)
-}
-
-// unheardLeader makes all replicas voters, and cuts their links to the leader, so that it can replicate a change but
-// not commit it. It also returns the index of the last command.
-func unheardLeader(c *cluster.Cluster) (leader, committed int) {
-	c.Change(raftiface.AllVoters(c.Size()))
-	committed = c.CommitOnMembers()
-	leader = c.CheckOneLeader()
-	for _, follower := range c.Others(leader) {
-		c.CutLink(follower, leader)
+// compactLogs commits commands on all members but one, until that one needs a snapshot.
+func compactLogs(c *cluster.Cluster) {
+	for range 2*votesSnapshotEvery + c.TrailingEntriesToMiss() {
+		c.Commit(len(c.Members().Members()) - 1)
 	}
-	return leader, committed
 }

@@ -36,7 +36,10 @@ type Auditor struct {
 
 // A replica is what the auditor knows about an original.
 type replica struct {
-	env raftiface.Env // of its latest start
+	env     raftiface.Env // of its latest start
+	applied int           // the index of the latest configuration or snapshot that it has delivered
+
+	outdatedVote int // the latest [kind.outdatedVote]
 
 	// These describe its disk before the latest save.
 	stateSize, snapshotSize int
@@ -80,6 +83,10 @@ type kind struct {
 	isContested    bool // A rival could still win its vote.
 
 	isTermNew, isVoteNew, isLogNew bool // The promise came after the save.
+
+	// outdatedVote is the term of a contested vote if the replica had missed a configuration then, or else 0.
+	// Such votes are rare, and the replica's view of the members differs between them.
+	outdatedVote int
 }
 
 // New returns the auditor of a run that has not begun.
@@ -119,11 +126,17 @@ func (a *Auditor) consider(node int, c *rules.Checker) {
 		isTermNew: p.Term.At >= r.savedAt, isLogNew: p.Log.At >= r.savedAt, hasLog: p.Log.IsMade(),
 		isContested: isContested, isVoteNew: isContested && p.Vote.At >= r.savedAt,
 	}
-	now, before := a.sim.Now(), *r
-	*r = replica{
-		env: r.env, stateSize: stateSize, snapshotSize: snapshotSize, savedAt: now,
-		snapshotIndex: a.sim.SavedSnapshotIndex(node),
+	if isContested && !c.MembersAt(r.applied).Equal(c.Members()) {
+		r.outdatedVote = p.Vote.Term
 	}
+	if isContested && r.outdatedVote == p.Vote.Term {
+		k.outdatedVote = p.Vote.Term
+	}
+	now, before := a.sim.Now(), *r
+	r.stateSize = stateSize
+	r.snapshotSize = snapshotSize
+	r.snapshotIndex = a.sim.SavedSnapshotIndex(node)
+	r.savedAt = now
 	if stateSize == 0 || !p.Term.IsMade() { // A Raft that never saves may have a store of its own.
 		return
 	}
@@ -155,6 +168,8 @@ func (a *Auditor) observe(e trace.Event) {
 				a.election.images = append(a.election.images, a.imageOf(node))
 			}
 		}
+	case e.Kind == trace.Configured || e.Kind == trace.Installed:
+		a.replicas[e.From].applied = e.Index
 	case e.Kind == trace.Delivered && e.Message.Raft != nil:
 		for _, s := range a.samples {
 			if s.at == e.At && s.env.Me == e.To {

@@ -32,9 +32,7 @@ func (c *Cluster) probeRefusals() {
 
 	c.CountGuarantee(Refusals)
 	for _, i := range c.Others() {
-		votesIn := func(m raftiface.Membership) bool { return m.Votes(i) }
-		mayVote := slices.ContainsFunc(c.possibleConfigurations(), votesIn)
-		if features.LeaderTransfer && (i == leader || !mayVote) {
+		if features.LeaderTransfer && (i == leader || !c.mayVote(i)) {
 			accepted := c.Transfer(leader, i)
 			c.checkFeature(!accepted, "replica %d agreed to transfer leadership to replica %d, "+
 				"which is not one of the other voters; the members are %v", leader, i, c.Members())

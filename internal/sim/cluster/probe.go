@@ -217,6 +217,11 @@ func (c *Cluster) possibleConfigurations() []raftiface.Membership {
 	return rules.Ask(c.Observer(), func(r *rules.Checker) []raftiface.Membership { return r.MembersFrom(c.upToDate) })
 }
 
+// mayVote reports whether a replica is a voter in any possible configuration.
+func (c *Cluster) mayVote(replica int) bool {
+	return slices.ContainsFunc(c.possibleConfigurations(), func(m raftiface.Membership) bool { return m.Votes(replica) })
+}
+
 // canSpare reports whether the cluster must work without some replicas. A quorum of each possible configuration is not
 // enough: the replica with the newest log may refuse its vote, and not be a voter. So only those replicas count
 // that vote in all these configurations.

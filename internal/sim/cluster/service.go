@@ -38,6 +38,7 @@ func (c *Cluster) checkWholeService() {
 	c.WithoutCountingBytes(func() {
 		c.checkSnapshot()
 		c.SplitVote()
+		c.upToDate = c.commitWithin(c.probeTimeout(), newValue, c.memberCount)
 		if c.Features().Membership {
 			c.probeChanges()
 		}

@@ -12,22 +12,27 @@ import (
 // timeouts make that rare, but only then does it show whether a replica remembers its own vote. No replica restarts, so
 // each keeps what it has concluded from earlier faults. The protocol invariants judge the replies.
 //
-// SplitVote needs a cluster without faults, and returns the candidates once all members have applied a new command.
+// SplitVote returns the candidates. The cluster may have no leader afterwards.
 func (c *Cluster) SplitVote() (candidates []int) {
-	leader, term := c.newestLeader(c.Others())
-	rivals := slices.DeleteFunc(slices.Clone(c.Members().Voters), func(i int) bool { return i == leader })
-	if leader < 0 || len(rivals) < 2 {
+	rivals := slices.DeleteFunc(c.Others(), func(i int) bool { return c.isLeader(i) || !c.mayVote(i) })
+	if len(rivals) < 2 {
 		return nil
 	}
+	term := 0
+	for _, i := range rivals {
+		if c.Members().Votes(i) { // A removed replica may be in any term.
+			term = max(term, c.Term(i))
+		}
+	}
 
-	held := c.Hold(msg.From(leader), msg.VoteRequests, msg.Replies.To(rivals...))
+	held := c.Hold(msg.From(c.Others(rivals...)...), msg.VoteRequests, msg.Replies.To(rivals...))
 	if c.Features().PreVote {
 		c.Sleep(c.Scaled(preCampaignTime))
-		held.Deliver(msg.Replies.From(c.Others(leader)...))
+		held.Deliver(msg.Replies.From(rivals...))
 		c.Sleep(c.Heartbeat() / 10)
 	} else {
-		hasNotCampaigned := func(i int) bool { return c.Term(i) == term }
-		hasCampaignedTwice := func(i int) bool { return c.Term(i) > term+1 }
+		hasNotCampaigned := func(i int) bool { return c.Term(i) <= term }
+		hasCampaignedTwice := func(i int) bool { return c.Members().Votes(i) && c.Term(i) > term+1 }
 		c.Until(c.ElectionTimeout(), func() bool {
 			return !slices.ContainsFunc(rivals, hasNotCampaigned) || slices.ContainsFunc(rivals, hasCampaignedTwice)
 		})
@@ -37,7 +42,6 @@ func (c *Cluster) SplitVote() (candidates []int) {
 	held.Deliver(msg.VoteRequests.Term(term + 1))
 	c.Sleep(c.Heartbeat() / 10)
 	held.End(sim.Lose)
-	c.upToDate = c.commitWithin(c.probeTimeout(), newValue, c.memberCount)
 	return candidates
 }
 
