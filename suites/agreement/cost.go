@@ -51,5 +51,5 @@ func count(c *cluster.Cluster) {
 			(4*commands+4)*followers+heartbeats(c.Now()-begin))
 		return true
 	})
-	inOneTerm(c, func(leader int) (complete bool) { return c.CheckGoesQuiet(leader, 1) })
+	inOneTerm(c, func(leader int) (complete bool) { return c.CheckGoesQuiet(leader, 1, 2) })
 }

@@ -288,10 +288,7 @@ func (c *Cluster) awaitRecovery(absent []int, mode recoveryMode) {
 		}
 	}
 
-	present := func() int {
-		return len(slices.DeleteFunc(c.Members().Members(), func(i int) bool { return slices.Contains(absent, i) }))
-	}
-
+	present := c.membersExcept(absent)
 	index := c.commitWithin(c.probeTimeout(), newValue, present)
 	if idleFailure != nil {
 		c.FailBecause(*idleFailure, obstacles)

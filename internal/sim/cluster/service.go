@@ -20,6 +20,8 @@ const (
 	largeCommandBytes = 20_000
 	// maxBusySeconds is how long a leader may still be working off the faults.
 	maxBusySeconds = 4
+	// maxIdleMessages is per follower and heartbeat interval. Some leaders have several timers for each follower.
+	maxIdleMessages = 6
 )
 
 // checkWholeService ends a run. It asks the present leader first, because an election resets what that one has got
@@ -37,14 +39,18 @@ func (c *Cluster) checkWholeService() {
 	c.Note("the cluster must offer its whole service")
 	c.WithoutCountingBytes(func() {
 		c.checkSnapshot()
-		c.SplitVote()
-		c.upToDate = c.commitWithin(c.probeTimeout(), newValue, c.memberCount)
+		c.checkElection()
 		if c.Features().Membership {
 			c.probeChanges()
 		}
 		if voters := c.Members().Voters; c.Features().LeaderTransfer {
 			c.probeTransfers(voters[c.Rand.IntN(len(voters))])
-			c.commitWithin(c.probeTimeout(), newValue, c.memberCount)
+			c.commitWithout(nil)
+		}
+		if leader, _ := c.newestLeader(c.Others()); leader >= 0 && c.Features().Shutdown && !c.config.Volatile {
+			c.Shutdown(leader)
+			c.RestartAll()
+			c.commitWithout(nil)
 		}
 	})
 }
@@ -85,7 +91,7 @@ func (c *Cluster) checkSomeLeaderStays() {
 			return false
 		}
 		end := c.Now() + tenure
-		c.CheckGoesQuiet(leader, maxBusySeconds)
+		c.CheckGoesQuiet(leader, maxBusySeconds, maxIdleMessages)
 		c.Sleep(max(0, end-c.Now()))
 		return c.Leads(leader, term) || !c.canSpare(absent)
 	})
@@ -94,12 +100,12 @@ func (c *Cluster) checkSomeLeaderStays() {
 	c.Separate(nil)
 }
 
-// CheckGoesQuiet warns if a leader without commands sends much more than its heartbeats, in each of some seconds. It
-// reports whether the leader has stayed.
-func (c *Cluster) CheckGoesQuiet(leader, seconds int) (stays bool) {
+// CheckGoesQuiet warns if a leader without commands sends more than some messages per follower and heartbeat interval,
+// in each of some seconds. It reports whether the leader has stayed.
+func (c *Cluster) CheckGoesQuiet(leader, seconds, messages int) (stays bool) {
 	const slack = 16
 	term := c.Term(leader)
-	limit := 2*(c.Size()-1)*(int(time.Second/c.Heartbeat())+1) + slack
+	limit := messages*(c.Size()-1)*(int(time.Second/c.Heartbeat())+1) + slack
 	var sent int
 	for range seconds {
 		before := c.Sent(leader)
@@ -140,9 +146,30 @@ func (c *Cluster) checkSnapshot() {
 	for _, i := range c.Others(absent...) {
 		c.snapshotEvery[i].Store(1)
 	}
-	c.commitWithin(c.probeTimeout(), newValue, func() int { return c.memberCount() - 1 })
+	c.commitWithin(c.probeTimeout(), newValue, c.membersExcept(absent))
 	c.Step()
 	c.resetSnapshots()
-	c.Separate(nil)
-	c.upToDate = c.commitWithin(c.probeTimeout(), newValue, c.memberCount)
+	c.upToDate = c.commitWithout(nil)
+}
+
+// checkElection splits the vote, and leaves the rest to a bare quorum with the former leader, whose log is the longest.
+func (c *Cluster) checkElection() {
+	leader, _ := c.newestLeader(c.Others())
+	absent := c.chooseMinority(leader, c.Rand.IntN(c.Size()))
+	c.SplitVote()
+	c.commitWithout(absent)
+	c.upToDate = c.commitWithout(nil)
+}
+
+// commitWithout partitions the absent replicas from the rest, and commits a command on all other members.
+func (c *Cluster) commitWithout(absent []int) (index int) {
+	c.Separate(absent)
+	return c.commitWithin(c.probeTimeout(), newValue, c.membersExcept(absent))
+}
+
+// membersExcept returns a function that counts the members which are not absent.
+func (c *Cluster) membersExcept(absent []int) func() int {
+	return func() int {
+		return len(slices.DeleteFunc(c.Members().Members(), func(i int) bool { return slices.Contains(absent, i) }))
+	}
 }
