@@ -59,6 +59,9 @@ type options struct {
 	changeFormat    changeFormat
 	detectsFailures bool // see [Raft.detectFailures]
 
+	sendsInvalidRequests bool // see [Raft.sendInvalidRequests]
+	savesInSteps         bool // see [Raft.saveAndSend]; it has no effect with AsyncStorageWrites
+
 	// The remaining fields are zero without AsyncStorageWrites.
 	saveLag     time.Duration // the longest time that a save takes
 	applyLag    time.Duration // the longest time that applying a batch of entries takes
@@ -69,6 +72,9 @@ func chooseOptions(c raftiface.Chooser, config *raft.Config) options {
 	o := options{
 		changeFormat:    raftiface.Choose(c, "ConfChange", jointIfNeeded, alwaysJoint, explicitJoint, legacyIfPossible),
 		detectsFailures: raftiface.Choose(c, "FailureDetector", false, true),
+
+		sendsInvalidRequests: raftiface.Choose(c, "InvalidRequests", false, true),
+		savesInSteps:         raftiface.Choose(c, "SavesInSteps", false, true),
 	}
 	if !config.AsyncStorageWrites {
 		return o

@@ -52,6 +52,15 @@ func (d *disk) save(ready raft.Ready) {
 	d.sync()
 }
 
+// saveInSteps saves the entries before the hard state, like a store without atomic writes. A snapshot is saved with
+// its hard state, because the library cannot restart from either one alone.
+func (d *disk) saveInSteps(ready raft.Ready) {
+	if len(ready.Entries) > 0 && raft.IsEmptySnap(ready.Snapshot) && int(ready.GetTerm()) > d.savedTerm {
+		d.save(raft.Ready{Entries: ready.Entries, MustSync: ready.MustSync})
+	}
+	d.save(ready)
+}
+
 // stage is the part of save that changes the storage in memory.
 func (d *disk) stage(ready raft.Ready) {
 	installs := !raft.IsEmptySnap(ready.Snapshot)
@@ -170,9 +179,9 @@ func decodeImage(saved []byte, members raftiface.Membership, replicas int) (*raf
 	}
 	index, term := base.GetIndex(), base.GetTerm()
 	for _, e := range image.GetEntries() {
-		if e.GetIndex() != index+1 || e.GetTerm() < max(term, 1) || e.GetTerm() > image.GetTerm() {
-			return nil, fmt.Errorf("entry %d of term %d follows entry %d of term %d, in term %d",
-				e.GetIndex(), e.GetTerm(), index, term, image.GetTerm())
+		if e.GetIndex() != index+1 || e.GetTerm() < max(term, 1) {
+			return nil, fmt.Errorf("entry %d of term %d follows entry %d of term %d",
+				e.GetIndex(), e.GetTerm(), index, term)
 		}
 		index, term = e.GetIndex(), e.GetTerm()
 	}

@@ -55,7 +55,6 @@ func TestDecodeImage(t *testing.T) {
 		{"a gap", image(10, entry(12, 2)), "entry 12 of term 2 follows entry 10 of term 2"},
 		{"an entry twice", image(10, entry(11, 2), entry(11, 2)), "entry 11 of term 2 follows entry 11"},
 		{"a lower term", image(10, entry(11, 1)), "entry 11 of term 1 follows entry 10 of term 2"},
-		{"a later term than the replica's", image(10, entry(11, 6)), "in term 5"},
 		{"a commit index below the snapshot's", image(9),
 			"the commit index is 9, but the log has indexes 10 to 10"},
 		{"a commit index after the log", image(12, entry(11, 2)),

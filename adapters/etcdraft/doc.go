@@ -25,6 +25,8 @@
 //   - Compaction may race with the leader's reads, and a snapshot may be unavailable (storage.go).
 //   - Followers may forward requests to their leader (forward.go).
 //   - A failure detector may call ReportUnreachable and ForgetLeader (detector.go).
+//   - Calls that must have no effect may reach the library in every role (invalid.go).
+//   - Entries may be saved before their hard state, and a leader may send them before it saves them.
 //
 // # How the adapter implements raftiface
 //
@@ -40,10 +42,10 @@
 //     StepDownOnRemoval is on.
 //   - Restart (disk.go). The library starts from its MemoryStorage, which the adapter fills
 //     from the Persister. It regards the index of the snapshot as the last applied one.
-//   - Persistence (disk.go, raft.go). One Save stores hard state, entries and snapshot. This
-//     happens before the adapter sends the messages of the Ready, and before Advance, with
-//     which a leader acknowledges its own entries. The adapter saves only if MustSync is set,
-//     so a new commit index alone is not saved.
+//   - Persistence (disk.go, raft.go). Unless the seed chooses otherwise, one Save stores hard
+//     state, entries and snapshot before the adapter sends the messages of the Ready. It always
+//     precedes Advance, with which a leader acknowledges its own entries. The adapter saves
+//     only if MustSync is set, so a new commit index alone is not saved.
 //   - Kill (raft.go). Kill closes a channel. One goroutine for ticks and one for the apply
 //     channel wait for it.
 //   - Locks (apply.go). Messages to the service pass through an unbounded queue, so the

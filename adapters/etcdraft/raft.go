@@ -82,10 +82,13 @@ func newRaft(env raftiface.Env, v variant) (*Raft, error) {
 func (r *Raft) tick() {
 	ticker := time.NewTicker(tickEvery)
 	defer ticker.Stop()
-	for {
+	for ticks := 1; ; ticks++ {
 		select {
 		case <-ticker.C:
 			r.doSafely(func() {
+				if r.options.sendsInvalidRequests && ticks%invalidRequestTicks == 0 {
+					r.sendInvalidRequests()
+				}
 				r.node.Tick()
 				if r.options.changeFormat == explicitJoint {
 					r.leaveJoint()
@@ -219,7 +222,12 @@ func (r *Raft) do(f func()) {
 		return
 	}
 	defer func() {
-		if v := recover(); v != nil {
+		v := recover()
+		if guarantee, ok := v.(*raftiface.GuaranteeError); ok {
+			r.broken = guarantee
+			panic(guarantee)
+		}
+		if v != nil {
 			// The message is the same whichever call reports it, so that one known issue matches both.
 			err := fmt.Errorf("etcd-raft: %v", v)
 			r.broken = fmt.Errorf("%w\n%s", err, debug.Stack())
@@ -260,13 +268,27 @@ func (r *Raft) handleReady() (appended *raftpb.Entry) {
 			r.route(ready.Messages)
 			continue
 		}
-		r.disk.save(ready)
-		r.route(ready.Messages)
+		r.saveAndSend(ready)
 		r.apply(ready)
 		r.node.Advance(ready)
 	}
 	r.answerReads()
 	return appended
+}
+
+// saveAndSend is either as cautious as possible, or takes the liberties that the library allows. The caller holds r.mu.
+func (r *Raft) saveAndSend(ready raft.Ready) {
+	switch {
+	case !r.options.savesInSteps:
+		r.disk.save(ready)
+		r.route(ready.Messages)
+	case r.leads() && ready.SoftState == nil: // A leader may write in parallel with its followers (thesis, §10.2.1).
+		r.route(ready.Messages)
+		r.disk.saveInSteps(ready)
+	default:
+		r.disk.saveInSteps(ready)
+		r.route(ready.Messages)
+	}
 }
 
 // must panics if the library reports misuse.
