@@ -16,6 +16,12 @@ func (r *Raft) report(format string, args ...any) {
 	r.broken.CompareAndSwap(nil, &raftiface.GuaranteeError{What: fmt.Sprintf(format, args...)})
 }
 
+func (r *Raft) panicIfBroken() {
+	if err := r.broken.Load(); err != nil {
+		panic(err)
+	}
+}
+
 // checkSnapshot compares the index and term under which the library stores a snapshot with the snapshot's last entry.
 // The service never sees this metadata, because the FSM delivers its own.
 func (r *Raft) checkSnapshot(meta *raft.SnapshotMeta, s snapshot) {
@@ -88,5 +94,14 @@ func (r *Raft) checkMetadata(meta *raft.SnapshotMeta, s snapshot) {
 	r.checkSnapshot(meta, s)
 	if len(meta.Configuration.Servers) == 0 {
 		r.report("the library stores the snapshot at index %d without a configuration", meta.Index)
+	}
+}
+
+// checkSuccessor checks the target that the library has picked for a leadership transfer.
+func (r *Raft) checkSuccessor(id raft.ServerID) {
+	for _, server := range r.raft.GetConfiguration().Configuration().Servers {
+		if server.ID == id && server.Suffrage != raft.Voter {
+			r.report("the library picks server %s for a leadership transfer, which is not a voter", id)
+		}
 	}
 }

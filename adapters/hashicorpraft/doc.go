@@ -11,8 +11,9 @@
 // the library, so problems with those also occur here.
 //
 // The suites see only what raftiface can express. The adapter also checks that requests get a
-// truthful answer and snapshots the right metadata (checks.go), and that invalid requests are refused
-// (invalid.go). It does not test a successful Restore, automatic snapshots, address changes,
+// truthful answer and snapshots the right metadata (checks.go), that invalid requests are refused
+// (invalid.go), and that no write is one that a production store may refuse (strictstore.go).
+// It does not test a successful Restore, automatic snapshots, address changes,
 // notifications, read errors of the stores, or protocol versions before 3.
 //
 // # What the seed chooses

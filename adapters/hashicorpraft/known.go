@@ -147,6 +147,12 @@ var (
 			"so the transfer never ends, and the replica refuses commands whenever it leads",
 		URL: "https://github.com/hashicorp/raft/issues/696",
 	}
+	transferAwaitsCall = raftiface.KnownIssue{
+		Pattern: `not appended: leadership transfer in progress`,
+		Reason: "a transfer that has timed out waits for its TimeoutNow call, " +
+			"so the leader refuses commands until the transport gives up",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L734",
+	}
 	forgetsTimeoutNow = raftiface.KnownIssue{
 		Fact: raftiface.FactHeartbeatCancelsTimeoutNow,
 		Reason: "TimeoutNow makes a replica a candidate before it records the transfer, so a heartbeat in between " +
@@ -207,6 +213,7 @@ var known = slices.Concat(
 	violating(keepsTruncatedLastIndex, "Acknowledged Entries", "Catch-Up Liveness", "Commit Liveness", "Progress"),
 	violating(slowBacktracking, "Efficiency"),
 	violating(backsOff, "Recovery Time"),
+	violating(transferAwaitsCall, "Recovery Time"),
 	violating(pipelineBlocks, "Catch-Up Liveness", "Commit Liveness", "Progress"),
 	violating(pipelineBlocks, "Efficiency", "Election Liveness"), // Its heartbeats outlast the leadership.
 	violating(shutdownBlocks, "Stuck"),

@@ -67,7 +67,7 @@ func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 	}
 	snapshots := snapshotStore{disk: disk, closing: r.checkMetadata}
 	stable := stableStore{disk: disk, reportsMissing: raftiface.Choose(env.Chooser, "MissingKeyIsError", false, true)}
-	r.raft, err = raft.NewRaft(config, machine, logs, stable, snapshots, r.node.transport)
+	r.raft, err = raft.NewRaft(config, machine, newStrictStore(logs, r.report), stable, snapshots, r.node.transport)
 	if err != nil {
 		return nil, fmt.Errorf("hashicorpraft: start: %w", err)
 	}
@@ -118,10 +118,7 @@ func (r *Raft) Receivers() []any { return []any{r.node} }
 // GetState implements [raftiface.Raft]. The library returns term and role separately, so GetState
 // repeats the calls until the term is the same before and after.
 func (r *Raft) GetState() (term int, isLeader bool) {
-	if err := r.broken.Load(); err != nil {
-		panic(err)
-	}
-
+	r.panicIfBroken()
 	for before := r.currentTerm(); ; {
 		leader := r.raft.State() == raft.Leader
 		now := r.currentTerm()
@@ -231,6 +228,7 @@ const shutdownDelay = 2 * time.Second
 // servers of Consul do. Then the library stops.
 func (r *Raft) Shutdown() {
 	if r.raft.State() == raft.Leader && r.transfer.CompareAndSwap(false, true) {
+		r.node.transport.checkSuccessor.Store(new(r.checkSuccessor))
 		ended := make(chan error, 1)
 		go func() { ended <- r.await(r.raft.LeadershipTransfer()) }()
 		select {
@@ -238,6 +236,7 @@ func (r *Raft) Shutdown() {
 			r.logf("transfer before the shutdown: %v", err)
 		case <-time.After(shutdownDelay): // see transferNeverEnds
 		}
+		r.panicIfBroken()
 	}
 	r.raft.Shutdown().Error()
 }

@@ -27,6 +27,8 @@ type transport struct {
 	truncates      bool         // the first snapshot ends early, as if its connection had been closed
 	snapshots      atomic.Int64 // the number of snapshots received
 
+	checkSuccessor atomic.Pointer[func(raft.ServerID)] // sees the target of each TimeoutNow; may be nil
+
 	mu        sync.Mutex
 	heartbeat func(raft.RPC)
 	installs  map[installation]int // how often each has succeeded
@@ -93,8 +95,11 @@ func (t *transport) RequestPreVote(
 
 // TimeoutNow implements [raft.Transport].
 func (t *transport) TimeoutNow(
-	_ raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+	id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
+	if check := t.checkSuccessor.Load(); check != nil {
+		(*check)(id)
+	}
 	var reply TimeoutNowReply
 	err := t.call(target, "TimeoutNow", args, &reply)
 	*resp = reply.Response
