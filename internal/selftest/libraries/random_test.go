@@ -1,6 +1,7 @@
 package libraries
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -15,8 +16,9 @@ import (
 var (
 	mutantsFlag   = flag.Int("mutants", 0, "run TestRandomMutants with this many mutants of each library")
 	sampleFlag    = flag.Uint64("sample", 1, "the seed that chooses the mutants")
-	onlyFlag      = flag.String("only", "", "test only the mutants of the sample with these numbers, such as '7 12'")
+	onlyFlag      = flag.String("only", "", "test only these mutants, such as '7 12', or these real bugs, by commit")
 	scenariosFlag = flag.String("scenarios", "", "run only the scenarios that match this regular expression")
+	firstSeedFlag = flag.Uint64("first-seed", 1, "the seed at which the default run starts")
 	formFlag      = flag.String("form", "", "the adapter's function to test, instead of the one with pre-votes")
 	groupFlag     = flag.Int("group", 10, "how many surviving mutants may share a run")
 	ownTestsFlag  = flag.Bool("own-tests", false, "also run the library's own tests on each mutant")
@@ -35,7 +37,7 @@ func TestRandomMutants(t *testing.T) {
 			mutants := b.plantSample(t)
 			b.build(t)
 
-			verdicts := runSuites(t, b, mutants)
+			verdicts := runSuites(t, b, cmp.Or(*formFlag, b.forms[0]), mutants, t.Output())
 			var ownKills map[int]string
 			if *ownTestsFlag {
 				ownKills = runOwnTests(t, b, mutants)

@@ -3,6 +3,7 @@ package libraries
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"testing"
@@ -59,6 +60,8 @@ type search struct {
 	t    *testing.T
 	bed  *testbed
 	form string // one of bed.forms
+	// progress gets each step and verdict as it comes.
+	progress io.Writer
 
 	trials   []trials.Trial                  // those that the original passes, the cheapest scenario first
 	original map[trials.Trial]trials.Outcome // their outcomes without mutants
@@ -71,10 +74,10 @@ type attempt struct {
 	trial trials.Trial
 }
 
-// runSuites returns the verdict of a default run on each mutant, by its ID.
-func runSuites(t *testing.T, b *testbed, mutants []*mutant) map[int]verdict {
+// runSuites returns the verdict of a default run of one form on each mutant, by its ID.
+func runSuites(t *testing.T, b *testbed, form string, mutants []*mutant, progress io.Writer) map[int]verdict {
 	s := &search{
-		t: t, bed: b, form: cmp.Or(*formFlag, b.forms[0]),
+		t: t, bed: b, form: form, progress: progress,
 		original: map[trials.Trial]trials.Outcome{}, tried: map[attempt]bool{}, verdicts: map[int]verdict{},
 	}
 	require.Contains(t, b.forms, s.form)
@@ -82,14 +85,14 @@ func runSuites(t *testing.T, b *testbed, mutants []*mutant) map[int]verdict {
 	for _, m := range mutants {
 		s.runCheapest(m)
 	}
-	printf(t, "the cheapest runs of each mutant took %v of CPU time", b.takeCPUTime())
+	s.printf("the cheapest runs of each mutant took %v of CPU time", b.takeCPUTime())
 
 	// A mutant with a warning goes on without performance checks, because it may also be incorrect.
 	for _, isSlow := range []bool{false, true} {
 		isOpen := func(m *mutant) bool { return s.isSlow(m) == isSlow && len(s.pending(s.trials, m)) > 0 }
 		for _, group := range groupsOf(filter(mutants, isOpen), *groupFlag) {
 			s.runGroup(group, s.trials)
-			printf(t, "the remaining runs of %v took %v of CPU time", idsOf(group), b.takeCPUTime())
+			s.printf("the remaining runs of %v took %v of CPU time", idsOf(group), b.takeCPUTime())
 		}
 	}
 
@@ -104,7 +107,7 @@ func runSuites(t *testing.T, b *testbed, mutants []*mutant) map[int]verdict {
 
 // runOriginal makes a default run without mutants, to learn what each trial costs and which mutants it triggers.
 func (s *search) runOriginal() {
-	all, err := trials.Default(1)
+	all, err := trials.Default(*firstSeedFlag)
 	require.NoError(s.t, err)
 	pattern, err := regexp.Compile(*scenariosFlag)
 	require.NoError(s.t, err)
@@ -126,7 +129,7 @@ func (s *search) runOriginal() {
 	}
 	require.NotEmpty(s.t, s.trials, "the unchanged library passes no scenario")
 	slices.SortStableFunc(s.trials, func(a, b trials.Trial) int { return cmp.Compare(cost[a.Name()], cost[b.Name()]) })
-	printf(s.t, "the unchanged library passes %d runs in %v of CPU time; %d more end in known issues and are left out",
+	s.printf("the unchanged library passes %d runs in %v of CPU time; %d more end in known issues and are left out",
 		len(s.trials), s.bed.takeCPUTime(), excused)
 }
 
@@ -158,7 +161,7 @@ func (s *search) runAlone(m *mutant, list ...trials.Trial) {
 			s.decide(m, status, describe(outcome.Run))
 			return
 		}
-		printf(s.t, "#%d: a failure did not reproduce: %s", m.id, describe(outcome.Run))
+		s.printf("#%d: a failure did not reproduce: %s", m.id, describe(outcome.Run))
 	}
 }
 
@@ -188,7 +191,7 @@ func (s *search) runGroup(group []*mutant, list []trials.Trial) {
 			return
 		case outcome.Run.Failed():
 			// Either the mutants only fail together, or one of them fails alone with another seed of this scenario.
-			printf(s.t, "splitting %v, which fail together: %s", idsOf(group), describe(outcome.Run))
+			s.printf("splitting %v, which fail together: %s", idsOf(group), describe(outcome.Run))
 			start := slices.IndexFunc(list, func(other trials.Trial) bool { return other.Name() == trial.Name() })
 			s.runGroup(group[:len(group)/2], list[start:])
 			s.runGroup(group[len(group)/2:], list[start:])
@@ -227,8 +230,10 @@ func (s *search) job(m *mutant, list ...trials.Trial) trials.Job {
 
 func (s *search) decide(m *mutant, status status, reason string) {
 	s.verdicts[m.id] = verdict{status, reason}
-	printf(s.t, "%v\n    %v", m, s.verdicts[m.id])
+	s.printf("%v\n    %v", m, s.verdicts[m.id])
 }
+
+func (s *search) printf(format string, args ...any) { fmt.Fprintf(s.progress, format+"\n", args...) }
 
 // groupsOf divides mutants into groups of at most a given size. It separates neighbors in the source, which are the
 // most likely to interact.

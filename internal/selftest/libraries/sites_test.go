@@ -21,6 +21,7 @@ type mutant struct {
 	function string
 	change   string // says what the mutant does
 	excerpt  string // the lines around it
+	commit   string // the fix that it undoes, if it is a [realBug]; it then has only an ID and a change
 
 	// The mutant wraps the bytes from start to end in prefix and suffix. The prefix is a format for the ID.
 	start, end     int
@@ -31,6 +32,9 @@ type mutant struct {
 }
 
 func (m *mutant) String() string {
+	if m.commit != "" {
+		return fmt.Sprintf("#%d %s: %s", m.id, m.commit, m.change)
+	}
 	return fmt.Sprintf("#%d %s:%d in %s: %s", m.id, m.file, m.line, m.function, m.change)
 }
 

@@ -89,6 +89,19 @@ func (b *testbed) write(t *testing.T, name, source string) {
 	require.NoError(t, os.WriteFile(filepath.Join(b.libraryDir, name), []byte(source), 0o666))
 }
 
+// An edit replaces each occurrence of old in a file of a library. In new, OLD stands for the old text, BUG for the
+// condition that the bug is on, and SWAP(a, b) for a value that the bug changes from a to b.
+type edit struct{ file, old, new string }
+
+// apply makes an edit for the bug with a given ID.
+func (b *testbed) apply(t *testing.T, id int, e edit) {
+	source := b.read(t, e.file)
+	require.True(t, strings.Contains(source, e.old), "%s does not contain %q", e.file, e.old)
+	placeholders := strings.NewReplacer(
+		"OLD", e.old, "BUG", fmt.Sprintf("mutation.On(%d)", id), "SWAP(", fmt.Sprintf("mutation.Choose(%d, ", id))
+	b.write(t, e.file, strings.ReplaceAll(source, e.old, placeholders.Replace(e.new)))
+}
+
 const serverSource = `package serve
 
 import (

@@ -1,10 +1,8 @@
 package libraries
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,8 +16,7 @@ type textbookBug struct {
 	name string
 	// scenario is a regular expression for the scenarios that were written for this kind of bug, and must catch it.
 	scenario string
-	// The bug replaces each occurrence of old in the file. In new, OLD stands for the old text, BUG for the condition
-	// that the bug is on, and SWAP(a, b) for a value that the bug changes from a to b.
+	// These are the fields of an [edit].
 	file, old, new string
 }
 
@@ -38,11 +35,7 @@ func TestTextbookBugs(t *testing.T) {
 func buildWith(t *testing.T, target target, bugs []textbookBug) *testbed {
 	b := newTestbed(t, target)
 	for id, bug := range bugs {
-		source := b.read(t, bug.file)
-		require.True(t, strings.Contains(source, bug.old), "%s: %s does not contain %q", bug.name, bug.file, bug.old)
-		placeholders := strings.NewReplacer(
-			"OLD", bug.old, "BUG", fmt.Sprintf("mutation.On(%d)", id), "SWAP(", fmt.Sprintf("mutation.Choose(%d, ", id))
-		b.write(t, bug.file, strings.ReplaceAll(source, bug.old, placeholders.Replace(bug.new)))
+		b.apply(t, id, edit{bug.file, bug.old, bug.new})
 	}
 	b.build(t)
 	return b
