@@ -44,6 +44,7 @@ func (c *Cluster) SplitVote() (candidates []int) {
 
 	held.Deliver(msg.VoteRequests.Term(term + 1))
 	c.Sleep(c.Heartbeat() / 10)
+	held.Deliver(msg.Replies.From(rivals...))
 	held.End(sim.Lose)
 	return candidates
 }
