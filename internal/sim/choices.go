@@ -38,10 +38,15 @@ func (s *Sim) ChooseAll(options map[string][]string) map[string]string {
 	return s.choices.all()
 }
 
+// Pick returns a number below n that depends only on the seed, the scenario and the name of the decision.
+func (c *Config) Pick(name string, n int) int {
+	hash := digest.Hash(0).Number(c.Seed).Text(c.ChoiceSalt).Text(name)
+	return int(uint64(hash) % uint64(n))
+}
+
 // choose picks and records a value. It also returns the values that the first call for this option offered.
 func (s *Sim) choose(name string, values []string) (index int, first []string) {
-	hash := digest.Hash(0).Number(s.config.Seed).Text(s.config.ChoiceSalt).Text(name)
-	index = int(uint64(hash) % uint64(len(values)))
+	index = s.config.Pick(name, len(values))
 	if forced, ok := s.config.Choices[name]; ok && values[index] != forced && slices.Contains(values, forced) {
 		index = slices.Index(values, forced)
 	}

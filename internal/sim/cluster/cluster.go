@@ -77,7 +77,7 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 		SnapshotIndex: c.snapshotIndex,
 		Explain:       c.explain,
 		CanPad:        true,
-		CallsHang:     config.Demands(sim.HangingCalls) && config.TimingSeed()%2 == 0,
+		CallsHang:     config.Demands(sim.HangingCalls) && config.Pick(string(sim.HangingCalls), 2) == 0,
 	})
 
 	c.Observer().Subscribe(c.view.Observe)

@@ -53,6 +53,7 @@ var bugs = []bug{
 		[]string{`no append has created a key in this run`}},
 	{"reordered commands", "kv/SnapshotsAndRestarts", `^Apply Order$`,
 		[]string{"`r.applyCh <- m` .* sent the command at index \\d+ to its service after the one at index"}},
+	{"serial votes", "election/(ReElection|ManyElections)", `^Election Liveness$`, nil},
 	{"never elects", "election/InitialElection", `^Election Liveness$`, []string{`did not elect a leader`}},
 	{"nil", "election/InitialElection", `^Make$`, []string{`returned a nil Raft`}},
 }
@@ -73,6 +74,11 @@ func buggy(t *testing.T) (dir string) {
 			"\t\tpanic(\"oh dear\")\n\t}\n	if reply.Success {",
 		"reply.Success = true",
 		"if has(\"log.Fatal\") {\n\t\tlog.Fatalf(\"no success, term %d\", args.Term)\n\t}\n\treply.Success = true",
+		"	for i := range r.peers {\n\t\tif i != r.me {\n\t\t\tgo r.askVote(i, args)",
+		"	var turn sync.Mutex\n	for i := range r.peers {\n\t\tif i != r.me {\n\t\t\tgo r.askInTurn(&turn, i, args)",
+		"func maxInt", "func (r *Raft) askInTurn(turn *sync.Mutex, peer int, args VoteArgs) {\n"+
+			"\tif has(\"serial votes\") {\n\t\tturn.Lock()\n\t\tdefer turn.Unlock()\n\t}\n"+
+			"\tr.askVote(peer, args)\n}\n\nfunc maxInt",
 		"r.votes <= len(r.peers)/2", `r.votes <= len(r.peers)/2 || has("never elects")`,
 		"go r.applyLoop()\n\treturn r\n", "go r.applyLoop()\n\tif has(\"nil\") {\n\t\treturn nil\n\t}\n\treturn r\n",
 		"		r.timer.Reset(heartbeat)\n\t\treturn",

@@ -193,6 +193,25 @@ func TestTesterHabits(t *testing.T) {
 	require.Equal(t, []bool{false, true}, []bool{asks, skips})
 }
 
+func TestCallsHangAsInTheCoursesTester(t *testing.T) {
+	dir := checkoutOf(t, "2024")
+	callsHang := func() bool {
+		c, err := detect(dir, false)
+		require.NoError(t, err)
+		return c.course().CallsHang
+	}
+	require.True(t, callsHang())
+
+	tester := filepath.Join(dir, "src", "raft", "config.go")
+	replaceIn(t, tester, "LongDelays(true)", "LongDelays(false)")
+	require.False(t, callsHang())
+
+	require.NoError(t, os.Remove(tester))
+	require.True(t, callsHang(), "without a tester, MIT's module path decides")
+	replaceIn(t, filepath.Join(dir, "src", "go.mod"), "6.5840", "course")
+	require.False(t, callsHang())
+}
+
 func TestUnwrittenSnapshot(t *testing.T) {
 	c, err := detect("testdata/2024", false)
 	require.NoError(t, err)
