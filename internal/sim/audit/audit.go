@@ -67,8 +67,8 @@ type sample struct {
 	promises rules.Promises
 	rivals   []image // nil unless a rival could still win the replica's vote
 
-	// compacted is the index of the snapshot on the disk before its latest save. A Raft may ignore a newer one until it
-	// has saved the state that goes with it.
+	// compacted is the index of the snapshot from which the copy must start. A Raft may ignore a new one until it has
+	// saved the shorter log that goes with it.
 	compacted int
 	// configurations are those that the copy may use. It is nil if that snapshot has the initial one.
 	configurations []raftiface.Membership
@@ -147,7 +147,10 @@ func (a *Auditor) consider(node int, c *rules.Checker) {
 		return
 	}
 	s := &sample{image: a.imageOf(node), at: now, savedAt: before.savedAt, promises: p}
-	s.compacted = min(before.snapshotIndex, r.snapshotIndex)
+	s.compacted = r.snapshotIndex
+	if stateSize >= before.stateSize {
+		s.compacted = min(before.snapshotIndex, r.snapshotIndex)
+	}
 	if !c.MembersAt(s.compacted).Equal(c.MembersAt(0)) {
 		s.configurations = c.MembersFrom(s.compacted)
 	}
