@@ -254,3 +254,22 @@ func FuzzDecodeState(f *testing.F) {
 		require.Equal(t, s.meta, again.meta)
 	})
 }
+
+func TestStrictStoreReportsForbiddenWrites(t *testing.T) {
+	reports := func(isMonotonic bool, write func(*strictStore)) (n int) {
+		_, logs, _, _ := open(t, &slowDisk{})
+		logs.isMonotonic = isMonotonic
+		s := newStrictStore(logs, func(string, ...any) { n++ })
+		require.NoError(t, s.StoreLogs([]*raft.Log{logEntry(1, 1), logEntry(2, 1)}))
+		write(s)
+		return n
+	}
+	skip := func(s *strictStore) { require.NoError(t, s.StoreLog(logEntry(9, 1))) }
+	require.Equal(t, 1, reports(true, skip))
+	require.Zero(t, reports(false, skip))
+	require.Zero(t, reports(true, func(s *strictStore) {
+		require.NoError(t, s.DeleteRange(1, 2))
+		skip(s)
+	}))
+	require.Equal(t, 1, reports(false, func(s *strictStore) { require.NoError(t, s.DeleteRange(2, 1)) }))
+}

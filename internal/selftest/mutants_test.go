@@ -332,5 +332,9 @@ func TestPatched(t *testing.T) {
 	}
 	impl.WallTimeout = 3 * time.Second
 	impl.Efficient = *efficientFlag
-	gotest.Test{System: scenario.Raft(impl), ResultsOnly: true}.RunSuites(t, catalog.Rafts()...)
+	system := scenario.Raft(impl)
+	if !*auditFlag {
+		system = withoutAudit{system}
+	}
+	gotest.Test{System: system, ResultsOnly: true}.RunSuites(t, catalog.Rafts()...)
 }
