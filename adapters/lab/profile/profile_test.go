@@ -157,7 +157,7 @@ func TestNoLargeSnapshotsAndNoRepeatedIndexes(t *testing.T) {
 
 	ambush, err := restrict(chaos.Suite, schedule.Raft).Find("Ambush", "")
 	require.NoError(t, err)
-	r := play(t, subject{scenario.Raft(impl)}, ambush, seed)
+	r := play(t, subject{System: scenario.Raft(impl)}, ambush, seed)
 	require.Nil(t, r.Failure)
 	require.Empty(t, r.NotReached)
 	require.False(t, slices.ContainsFunc(r.Injected, grows))
