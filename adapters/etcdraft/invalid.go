@@ -58,7 +58,8 @@ func (r *Raft) sendInvalidRequests() {
 		request.send()
 		if after := state(); after != before {
 			panic(&raftiface.GuaranteeError{
-				What: "the library acts on " + request.what, Details: fmt.Sprintf("it was %s, and is %s", before, after),
+				What:    "the library acts on " + request.what,
+				Details: fmt.Sprintf("it was %s, and is %s", before, after),
 			})
 		}
 	}

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
@@ -26,6 +27,19 @@ type System interface {
 	// CanOmitFaults reports whether the worker may rerun a failed seed dozens of times, each without some of its
 	// faults, to find out which ones matter. See [sim.Omissions].
 	CanOmitFaults() bool
+}
+
+// Waiving returns a system whose runs leave out some demands.
+func Waiving(system System, demands ...sim.Demand) System { return waiving{system, demands} }
+
+type waiving struct {
+	System
+	demands []sim.Demand
+}
+
+func (w waiving) Play(t *testing.T, sc Scenario, config sim.Config) *record.Result {
+	config.Waived = slices.Concat(config.Waived, w.demands)
+	return w.System.Play(t, sc, config)
 }
 
 // Size returns the cluster size that the system must support. For a program that is the number of initial members,

@@ -24,6 +24,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/scenario/catalog"
 	"github.com/raftcheck/raftcheck/internal/selftest/testenv"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/chaos"
 	"github.com/raftcheck/raftcheck/suites/election"
@@ -334,7 +335,7 @@ func TestPatched(t *testing.T) {
 	impl.Efficient = *efficientFlag
 	system := scenario.Raft(impl)
 	if !*auditFlag {
-		system = withoutAudit{system}
+		system = scenario.Waiving(system, sim.DiskAudit)
 	}
 	gotest.Test{System: system, ResultsOnly: true}.RunSuites(t, catalog.Rafts()...)
 }

@@ -10,10 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
-	"github.com/raftcheck/raftcheck/internal/check/record"
 	"github.com/raftcheck/raftcheck/internal/run/results"
-	"github.com/raftcheck/raftcheck/internal/scenario"
-	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
 var (
@@ -77,12 +74,4 @@ func firstCatchWithoutAudit(
 		return results.Run{}, false
 	}
 	return r.Runs[i], true
-}
-
-// withoutAudit is a system whose disks are not audited.
-type withoutAudit struct{ scenario.System }
-
-func (s withoutAudit) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *record.Result {
-	config.Waived = append(config.Waived, sim.DiskAudit)
-	return s.System.Play(t, sc, config)
 }

@@ -294,7 +294,8 @@ func (s *Sim) Obstacles(among ...int) outcome.Explanation {
 // describeHangingCalls names the first of the connected replicas that has calls to unreachable ones.
 func (s *Sim) describeHangingCalls(connected []bool) []string {
 	for from, isConnected := range connected {
-		callees := slices.DeleteFunc(s.Others(from), func(to int) bool { return !s.net.Link(from, to).HasHangingCall() })
+		hasReturned := func(to int) bool { return !s.net.Link(from, to).HasHangingCall() }
+		callees := slices.DeleteFunc(s.Others(from), hasReturned)
 		if isConnected && len(callees) > 0 {
 			return []string{fmt.Sprintf("calls of replica %d to the unreachable replicas %v have not returned yet. "+
 				"Such a call can take %v to fail, so nothing else may wait for it", from, callees, HeldCallTimeout)}

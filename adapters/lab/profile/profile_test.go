@@ -102,7 +102,7 @@ func TestRunsStayWithinProfile(t *testing.T) {
 			}
 
 			for _, seed := range seeds {
-				r := play(t, subject{code, Course{CallsHang: true}}, sc, seed)
+				r := play(t, Course{CallsHang: true}.restrict(code), sc, seed)
 				assert.Nil(t, r.Failure, "%s/%s", suite.Name, sc.Name)
 				if sc.Groups == 0 {
 					assert.Contains(t, sizes, r.Replicas, "%s/%s", suite.Name, sc.Name)
@@ -157,7 +157,7 @@ func TestNoLargeSnapshotsAndNoRepeatedIndexes(t *testing.T) {
 
 	ambush, err := restrict(chaos.Suite, schedule.Raft).Find("Ambush", "")
 	require.NoError(t, err)
-	r := play(t, subject{System: scenario.Raft(impl)}, ambush, seed)
+	r := play(t, Course{}.restrict(scenario.Raft(impl)), ambush, seed)
 	require.Nil(t, r.Failure)
 	require.Empty(t, r.NotReached)
 	require.False(t, slices.ContainsFunc(r.Injected, grows))

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/raftcheck/raftcheck/internal/check/record"
 	"github.com/raftcheck/raftcheck/internal/run/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/scenario/catalog"
@@ -27,11 +26,11 @@ func Run(t *testing.T, course Course, raft raftiface.Implementation, services []
 	for _, suite := range catalog.Rafts() {
 		suites = append(suites, restrict(suite, schedule.Raft))
 	}
-	gotest.Test{System: subject{scenario.Raft(Raft(raft)), course}}.RunSuites(t, suites...)
+	gotest.Test{System: course.restrict(scenario.Raft(Raft(raft)))}.RunSuites(t, suites...)
 
 	for _, s := range services {
 		suite := restrict(catalog.Service(s), schedule.Service)
-		gotest.Test{System: subject{scenario.Service(Service(s)), course}}.RunSuites(t, suite)
+		gotest.Test{System: course.restrict(scenario.Service(Service(s)))}.RunSuites(t, suite)
 	}
 }
 
@@ -79,17 +78,10 @@ func restrict(suite scenario.Suite, kind schedule.System) scenario.Suite {
 	return suite
 }
 
-// A subject is the code of a lab. Its runs make only the demands of the profile.
-type subject struct {
-	scenario.System
-	course Course
-}
-
-func (s subject) Play(t *testing.T, sc scenario.Scenario, config sim.Config) *record.Result {
-	for _, d := range sim.Demands {
-		if !slices.Contains(demands, d) || d == sim.HangingCalls && !s.course.CallsHang {
-			config.Waived = append(config.Waived, d)
-		}
+// restrict returns the code of a lab as a system whose runs make only the demands of the profile.
+func (c Course) restrict(code scenario.System) scenario.System {
+	isDemanded := func(d sim.Demand) bool {
+		return slices.Contains(demands, d) && (d != sim.HangingCalls || c.CallsHang)
 	}
-	return s.System.Play(t, sc, config)
+	return scenario.Waiving(code, slices.DeleteFunc(slices.Clone(sim.Demands), isDemanded)...)
 }

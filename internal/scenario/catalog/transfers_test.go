@@ -98,7 +98,7 @@ func TestLivelockIsConfirmedWithALargeSnapshot(t *testing.T) {
 		}
 		c.Grow(2 * megabyte) // too late for padding
 	}
-	unconfirmed := failureOf(scaled)
+	unconfirmed := failureOf(scenario.Waiving(scaled, sim.WholeService)) // That would transfer a padded snapshot.
 	require.NotNil(t, unconfirmed)
 	require.True(t, unconfirmed.External, "%v", unconfirmed)
 }

@@ -157,9 +157,9 @@ func (b *sandbox) checkConfiguration(raft raftiface.Raft) {
 	if !slices.ContainsFunc(s.configurations, isQuorum) {
 		b.sim.Report(outcome.Failure{
 			Property: outcome.ElectionQuorum, At: s.at,
-			What: []string{fmt.Sprintf("a crash of replica %d at %.6fs would have lost its configuration: it had saved "+
-				"a snapshot up to index %d, where the members are %v, but a copy that restarts from its disk of that "+
-				"moment %s", me, s.at.Seconds(), s.compacted, s.configurations[0], did)},
+			What: []string{fmt.Sprintf("a crash of replica %d at %.6fs would have lost its configuration: it had "+
+				"saved a snapshot up to index %d, where the members are %v, but a copy that restarts from its disk "+
+				"of that moment %s", me, s.at.Seconds(), s.compacted, s.configurations[0], did)},
 		})
 	}
 }

@@ -219,7 +219,8 @@ func (c *Cluster) possibleConfigurations() []raftiface.Membership {
 
 // mayVote reports whether a replica is a voter in any possible configuration.
 func (c *Cluster) mayVote(replica int) bool {
-	return slices.ContainsFunc(c.possibleConfigurations(), func(m raftiface.Membership) bool { return m.Votes(replica) })
+	hasVote := func(m raftiface.Membership) bool { return m.Votes(replica) }
+	return slices.ContainsFunc(c.possibleConfigurations(), hasVote)
 }
 
 // canSpare reports whether the cluster must work without some replicas. A quorum of each possible configuration is not

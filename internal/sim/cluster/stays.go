@@ -43,8 +43,10 @@ func (c *Cluster) recordUnexpectedElection(fact string) {
 	}
 	// Stay well below the hour of virtual time after which the simulator gives up on a scenario.
 	control := min(controlFactor*at, 20*time.Minute).Round(time.Second)
-	isStable := c.runControlExperiment(control)
-	if !isStable {
+	leader, term := c.beginControlExperiment()
+	hasChanged := c.Until(control, func() bool { return !c.Leads(leader, term) })
+	if hasChanged {
+		c.Require(!c.hasHandedOver(term), "the leaders hand their leadership over even without faults")
 		c.Fail(outcome.Progress, fmt.Sprintf("the leader changed even without faults, within %v", control),
 			fmt.Sprintf("with faults, at %.6fs, %s", at.Seconds(), fact), c.firstElection)
 	}
@@ -52,9 +54,8 @@ func (c *Cluster) recordUnexpectedElection(fact string) {
 	c.FailWith(outcome.Failure{Property: outcome.Progress, At: at, What: []string{fact, c.firstElection, stayed}})
 }
 
-// runControlExperiment heals all faults, disconnects the non-voters, and reports whether the voters then keep one
-// leader for d.
-func (c *Cluster) runControlExperiment(d time.Duration) bool {
+// beginControlExperiment heals all faults, disconnects the non-voters, and returns the leader of the voters.
+func (c *Cluster) beginControlExperiment() (leader, term int) {
 	c.StopClients()
 	c.Heal()
 	c.SetNetwork(labrpc.Reliable)
@@ -65,7 +66,16 @@ func (c *Cluster) runControlExperiment(d time.Duration) bool {
 		c.Disconnect(others...)
 	}
 	c.Sleep(c.AfterOutage(c.ElectionTimeout())) // the faults may still cause elections
-	leader := c.CheckOneLeader(voters...)
-	term := c.Term(leader)
-	return !c.Until(d, func() bool { return !c.Leads(leader, term) })
+	leader = c.CheckOneLeader(voters...)
+	return leader, c.Term(leader)
+}
+
+// hasHandedOver reports whether the leader of a term, which has just stepped down, has a successor as quickly as after
+// a transfer. A Raft may rotate its leadership in this way, because clients lose nothing by it.
+func (c *Cluster) hasHandedOver(term int) bool {
+	hasSuccessor := func() bool {
+		_, newest := c.newestLeader(c.AllConnected())
+		return newest > term
+	}
+	return c.Features().LeaderTransfer && c.Until(c.Heartbeat(), hasSuccessor)
 }

@@ -53,7 +53,7 @@ var bugs = []bug{
 		[]string{`no append has created a key in this run`}},
 	{"reordered commands", "kv/SnapshotsAndRestarts", `^Apply Order$`,
 		[]string{"`r.applyCh <- m` .* sent the command at index \\d+ to its service after the one at index"}},
-	{"serial votes", "election/(ReElection|ManyElections)", `^Election Liveness$`, nil},
+	{"serial votes", "election/ManyElections", `^Election Liveness$`, nil},
 	{"never elects", "election/InitialElection", `^Election Liveness$`, []string{`did not elect a leader`}},
 	{"nil", "election/InitialElection", `^Make$`, []string{`returned a nil Raft`}},
 }
@@ -75,7 +75,8 @@ func buggy(t *testing.T) (dir string) {
 		"reply.Success = true",
 		"if has(\"log.Fatal\") {\n\t\tlog.Fatalf(\"no success, term %d\", args.Term)\n\t}\n\treply.Success = true",
 		"	for i := range r.peers {\n\t\tif i != r.me {\n\t\t\tgo r.askVote(i, args)",
-		"	var turn sync.Mutex\n	for i := range r.peers {\n\t\tif i != r.me {\n\t\t\tgo r.askInTurn(&turn, i, args)",
+		"	var turn sync.Mutex\n	for i := range r.peers {\n\t\tif i != r.me {\n"+
+			"\t\t\tgo r.askInTurn(&turn, i, args)",
 		"func maxInt", "func (r *Raft) askInTurn(turn *sync.Mutex, peer int, args VoteArgs) {\n"+
 			"\tif has(\"serial votes\") {\n\t\tturn.Lock()\n\t\tdefer turn.Unlock()\n\t}\n"+
 			"\tr.askVote(peer, args)\n}\n\nfunc maxInt",

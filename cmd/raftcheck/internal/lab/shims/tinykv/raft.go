@@ -21,6 +21,9 @@ import (
 // The copy has other values. See disk.compact for the trailing entries.
 var description = glue.Description{Name: "TinyKV", Snapshots: true, TrailingEntries: 0}
 
+// callsHang does not matter, because this Raft sends messages and waits for no reply.
+const callsHang = false
+
 func implementation() raftiface.Implementation {
 	impl := description.Implementation(start)
 	impl.Translate = translate
