@@ -247,7 +247,7 @@ var waiting = []bug{
 			}}
 		},
 		property: outcome.ContractLeak,
-		says: []string{`17 goroutines still running 10s after all replicas were killed, ` + // with the copies
+		says: []string{`19 goroutines still running 10s after all replicas were killed, ` + // with the copies
 			`for example in "sleep" at .*broken.*waiting_test.go:\d+`},
 	},
 	{

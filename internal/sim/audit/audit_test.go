@@ -51,6 +51,7 @@ func changed(impl raftiface.Implementation, change func(*raftiface.Env) error) r
 func runWithoutCrashes(t *testing.T, config sim.Config) *outcome.Failure {
 	config.Replicas = 5
 	config.Seed = 1
+	config.Waived = append(config.Waived, sim.WholeService) // It includes a shutdown.
 	config.Limits = bubble.Limits{Timeout: time.Minute, Memory: 2048}
 	return cluster.Run(t, config, 0, func(c *cluster.Cluster) {
 		for range 3 {

@@ -73,7 +73,7 @@ func (p *fakeRaft) deliver() {
 		panic(err)
 	}
 	for next := service.applied + 1; ; {
-		time.Sleep(10*time.Millisecond + time.Duration(p.env.Me)*time.Microsecond)
+		time.Sleep(20*time.Millisecond + time.Duration(p.env.Me)*time.Microsecond)
 		for _, msg := range p.exchange(next) {
 			if msg.SnapshotValid {
 				time.Sleep(time.Millisecond) // until the service has taken a snapshot

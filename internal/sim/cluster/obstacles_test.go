@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raft"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -52,7 +53,9 @@ func TestBusyLeader(t *testing.T) {
 		}
 		return start(env)
 	}
-	a := Run(t, configFor(impl), 0, func(c *Cluster) {
+	config := configFor(impl)
+	config.Waived = []sim.Demand{sim.WholeService} // This leader is never quiet.
+	a := Run(t, config, 0, func(c *Cluster) {
 		c.Disconnect(2)
 		c.CheckOneLeader()
 		c.Connect(2)
