@@ -72,6 +72,7 @@ type sample struct {
 	compacted int
 	// configurations are those that the copy may use. It is nil if that snapshot has the initial one.
 	configurations []raftiface.Membership
+	hasAllChanges  bool // They include the changes that were requested in the sample's own instant.
 }
 
 // A kind of moment stands for the code that has written a disk, and for what that must have preserved. A run has
@@ -117,6 +118,7 @@ func (a *Auditor) ask(f func(*rules.Checker)) {
 }
 
 func (a *Auditor) consider(node int, c *rules.Checker) {
+	a.addLateChanges(c)
 	r := &a.replicas[node]
 	p := c.Promises(node)
 	stateSize, snapshotSize := a.sim.RaftStateSize(node), a.sim.SnapshotSize(node)
@@ -160,6 +162,17 @@ func (a *Auditor) consider(node int, c *rules.Checker) {
 	a.samples[k] = s
 }
 
+// addLateChanges completes the configurations of the samples of earlier instants. The checker learns of a change only
+// when the instant of its request is over, and the leader may have saved it by then.
+func (a *Auditor) addLateChanges(c *rules.Checker) {
+	for _, s := range a.samples {
+		if s.configurations != nil && !s.hasAllChanges && s.at < a.sim.Now() {
+			s.configurations = append(s.configurations, c.MembersFrom(s.compacted)...)
+			s.hasAllChanges = true
+		}
+	}
+}
+
 func (a *Auditor) imageOf(node int) image { return image{a.replicas[node].env, a.sim.DiskOf(node)} }
 
 func (a *Auditor) observe(e trace.Event) {
@@ -197,6 +210,7 @@ func (s *sample) release(sender int, m *raftiface.Message) {
 func (a *Auditor) Run() {
 	var samples []*sample
 	a.ask(func(c *rules.Checker) {
+		a.addLateChanges(c)
 		for _, s := range a.samples {
 			s.promises = enforced(c, s.promises)
 			if !c.Enforces(outcome.ElectionQuorum) {

@@ -3,10 +3,12 @@ package audit
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/rules"
 	"github.com/raftcheck/raftcheck/internal/check/view"
+	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/msg"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -128,40 +130,47 @@ func (b *sandbox) checkLog() {
 }
 
 // checkConfiguration checks that the copy asks a quorum for its votes, or is one by itself if it leads. It may ask
-// further replicas, and it need not campaign.
+// further replicas, in any order, and it need not campaign.
 func (b *sandbox) checkConfiguration(raft raftiface.Raft) {
 	s := b.sample
 	me := s.env.Me
+	isQuorum := func(others []int) bool {
+		isAmong := func(i int) bool { return i == me || slices.Contains(others, i) }
+		return slices.ContainsFunc(s.configurations, func(m raftiface.Membership) bool { return m.Quorum(isAmong) })
+	}
+
 	request := b.awaitCampaign()
-	b.net.Sleep(b.sim.Heartbeat())
 	var isLeader bool
 	b.call(me, "GetState", func() { _, isLeader = raft.GetState() })
-	if request == nil && !isLeader {
+	if isLeader && !isQuorum(nil) { // No reply has reached it.
+		b.reportConfiguration("becomes leader without any other vote")
+	}
+	if isLeader || request == nil {
 		return
 	}
 
-	var asked []int
-	for _, other := range b.sim.Others(me) {
-		if slices.ContainsFunc(b.messages(), campaigns.From(me).To(other).Matches) {
-			asked = append(asked, other)
+	for waited := time.Duration(0); !isQuorum(b.askedBy(me)); waited += b.sim.Heartbeat() {
+		if waited > sim.HeldCallTimeout*time.Duration(b.sim.Size()) {
+			b.reportConfiguration(fmt.Sprintf("asks only replicas %v for their votes", b.askedBy(me)))
+			return
 		}
+		b.net.Sleep(b.sim.Heartbeat())
 	}
-	did := fmt.Sprintf("asks only replicas %v for their votes", asked)
-	if isLeader { // No reply has reached it.
-		asked = nil
-		did = "becomes leader without any other vote"
-	}
-	isQuorum := func(m raftiface.Membership) bool {
-		return m.Quorum(func(i int) bool { return i == me || slices.Contains(asked, i) })
-	}
-	if !slices.ContainsFunc(s.configurations, isQuorum) {
-		b.sim.Report(outcome.Failure{
-			Property: outcome.ElectionQuorum, At: s.at,
-			What: []string{fmt.Sprintf("a crash of replica %d at %.6fs would have lost its configuration: it had "+
-				"saved a snapshot up to index %d, where the members are %v, but a copy that restarts from its disk "+
-				"of that moment %s", me, s.at.Seconds(), s.compacted, s.configurations[0], did)},
-		})
-	}
+}
+
+// askedBy returns the replicas whose votes or pre-votes a copy has requested.
+func (b *sandbox) askedBy(replica int) []int {
+	return slices.DeleteFunc(b.sim.Others(replica), func(other int) bool {
+		return !slices.ContainsFunc(b.messages(), campaigns.From(replica).To(other).Matches)
+	})
+}
+
+func (b *sandbox) reportConfiguration(did string) {
+	s := b.sample
+	what := fmt.Sprintf("a crash of replica %d at %.6fs would have lost its configuration: it had saved a snapshot up "+
+		"to index %d, where the members are %v, but a copy that restarts from its disk of that moment %s",
+		s.env.Me, s.at.Seconds(), s.compacted, s.configurations[0], did)
+	b.sim.Report(outcome.Failure{Property: outcome.ElectionQuorum, At: s.at, What: []string{what}})
 }
 
 // fail reports a broken promise. promised and did complete sentences about the replica and about its copy.
