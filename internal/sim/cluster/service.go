@@ -25,7 +25,7 @@ const (
 )
 
 // checkWholeService ends a run. It asks the present leader first, because an election resets what that one has got
-// wrong. Likewise, a membership change resets what followers have concluded from earlier ones.
+// wrong.
 func (c *Cluster) checkWholeService() {
 	if !c.Demands(sim.WholeService) {
 		return
@@ -39,13 +39,12 @@ func (c *Cluster) checkWholeService() {
 	c.Note("the cluster must offer its whole service")
 	c.WithoutCountingBytes(func() {
 		c.checkSnapshot()
-		c.checkElection()
-		if c.Features().Membership {
-			c.probeChanges()
-		}
-		if voters := c.Members().Voters; c.Features().LeaderTransfer {
-			c.probeTransfers(voters[c.Rand.IntN(len(voters))])
-			c.commitWithout(nil)
+		if c.hasChangedMembers() { // Another change would reset what followers have concluded from those.
+			c.checkElection()
+			c.checkChangeAndTransfer()
+		} else {
+			c.checkChangeAndTransfer()
+			c.checkElection()
 		}
 		if leader, _ := c.newestLeader(c.Others()); leader >= 0 && c.Features().Shutdown && !c.config.Volatile {
 			c.Shutdown(leader)
@@ -53,6 +52,18 @@ func (c *Cluster) checkWholeService() {
 			c.commitWithout(nil)
 		}
 	})
+}
+
+func (c *Cluster) checkChangeAndTransfer() {
+	if c.Features().Membership {
+		c.probeChanges()
+	}
+	leader, _ := c.newestLeader(c.Others())
+	followers := slices.DeleteFunc(slices.Clone(c.Members().Voters), func(i int) bool { return i == leader })
+	if c.Features().LeaderTransfer && len(followers) > 0 {
+		c.probeTransfers(followers[c.Rand.IntN(len(followers))])
+		c.commitWithout(nil)
+	}
 }
 
 // checkSteadyService adds nothing to the log, unless reads do.
@@ -85,18 +96,20 @@ func (c *Cluster) checkSomeLeaderStays() {
 	c.Separate(absent)
 
 	timeout, tenure := c.probeTimeout(), c.Scaled(steadyTenure)
+	latest := "there was no leader"
 	stayed := c.Eventually(timeout, func() bool {
 		leader, term := c.newestLeader(c.AllConnected())
 		if leader < 0 {
 			return false
 		}
+		latest = fmt.Sprintf("the last one was replica %d, which led term %d at %.6fs", leader, term, c.Now().Seconds())
 		end := c.Now() + tenure
 		c.CheckGoesQuiet(leader, maxBusySeconds, maxIdleMessages)
 		c.Sleep(max(0, end-c.Now()))
 		return c.Leads(leader, term) || !c.canSpare(absent)
 	})
-	c.CheckProgress(stayed, "no leader stayed for %v within %v without faults; the members are %v",
-		tenure, timeout, c.Members())
+	c.CheckProgress(stayed, "no leader stayed for %v within %v without faults: %s. The members are %v",
+		tenure, timeout, latest, c.Members())
 	c.Separate(nil)
 }
 

@@ -44,11 +44,13 @@ func (c *Cluster) recordUnexpectedElection(fact string) {
 	// Stay well below the hour of virtual time after which the simulator gives up on a scenario.
 	control := min(controlFactor*at, 20*time.Minute).Round(time.Second)
 	leader, term := c.beginControlExperiment()
+	begin := c.Now()
 	hasChanged := c.Until(control, func() bool { return !c.Leads(leader, term) })
 	if hasChanged {
+		what := fmt.Sprintf("the leader changed even without faults: replica %d lost term %d, %v after the cluster "+
+			"had settled", leader, term, (c.Now() - begin).Round(time.Millisecond))
 		c.Require(!c.hasHandedOver(term), "the leaders hand their leadership over even without faults")
-		c.Fail(outcome.Progress, fmt.Sprintf("the leader changed even without faults, within %v", control),
-			fmt.Sprintf("with faults, at %.6fs, %s", at.Seconds(), fact), c.firstElection)
+		c.Fail(outcome.Progress, what, fmt.Sprintf("with faults, at %.6fs, %s", at.Seconds(), fact), c.firstElection)
 	}
 	stayed := fmt.Sprintf("afterwards, without faults, a leader remained stable for %v", control)
 	c.FailWith(outcome.Failure{Property: outcome.Progress, At: at, What: []string{fact, c.firstElection, stayed}})
@@ -70,12 +72,15 @@ func (c *Cluster) beginControlExperiment() (leader, term int) {
 	return leader, c.Term(leader)
 }
 
-// hasHandedOver reports whether the leader of a term, which has just stepped down, has a successor as quickly as after
-// a transfer. A Raft may rotate its leadership in this way, because clients lose nothing by it.
+// hasHandedOver reports whether the leader of a term, which has just stepped down, has a successor that did not wait for
+// a timeout. A Raft may rotate its leadership by such transfers, because clients lose nothing by it.
 func (c *Cluster) hasHandedOver(term int) bool {
-	hasSuccessor := func() bool {
-		_, newest := c.newestLeader(c.AllConnected())
-		return newest > term
-	}
-	return c.Features().LeaderTransfer && c.Until(c.Heartbeat(), hasSuccessor)
+	return c.Features().LeaderTransfer && c.Until(c.Heartbeat(), func() bool {
+		successor, newest := c.newestLeader(c.AllConnected())
+		if newest <= term {
+			return false
+		}
+		seen := c.Replica(successor)
+		return seen.CampaignAt-seen.HeardAt < 2*c.Heartbeat()
+	})
 }
