@@ -23,6 +23,7 @@ var findings = map[string][]finding{
 		{words: "TestSnapshotRevertsConfiguration", isTest: true},
 		{words: "TestUnstoredConfiguration", isTest: true},
 		{words: "TestTransferNeverEnds", isTest: true},
+		{words: "TestTransferOutlastsItsTimeout", isTest: true},
 		{words: "TestQueuedAtShutdown", isTest: true},
 		{
 			words: "hashicorp bit-flip.json", property: "Linearizability",

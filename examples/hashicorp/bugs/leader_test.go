@@ -175,3 +175,18 @@ func TestTransferNeverEnds(t *testing.T) {
 		a.observe(isStuck, "BUG: a minute after its next election, a refuses commands because of that transfer")
 	})
 }
+
+func TestTransferOutlastsItsTimeout(t *testing.T) {
+	run(t, func(a *server) {
+		a.network.timeoutNowDelay = 10 * time.Second
+		a.elect()
+		a.must(a.Barrier(0).Error())
+		a.observe(a.LeadershipTransferToServer("c", "c").Error() != nil, "a transfer to the silent c times out")
+
+		time.Sleep(5 * time.Second)
+		isRefused := errors.Is(a.Apply(nil, 0).Error(), raft.ErrLeadershipTransferInProgress)
+		a.observe(isRefused, "BUG: five seconds later, a still refuses commands because of that transfer")
+		time.Sleep(5 * time.Second)
+		a.must(a.Apply(nil, 0).Error())
+	})
+}

@@ -189,6 +189,7 @@ type network struct {
 	requests        chan raft.RPC
 	handleHeartbeat func(raft.RPC)
 	decodeDelay     time.Duration // stands in for the preemption of a goroutine that handles a request
+	timeoutNowDelay time.Duration // how long TimeoutNow takes to fail
 	losesEntries    atomic.Bool   // makes requests with entries fail, while heartbeats still succeed
 
 	mu        sync.Mutex
@@ -247,6 +248,13 @@ func (n *network) AppendEntries(
 	}
 	*response = raft.AppendEntriesResponse{Term: request.Term, Success: true}
 	return n.reach(to)
+}
+
+func (n *network) TimeoutNow(
+	raft.ServerID, raft.ServerAddress, *raft.TimeoutNowRequest, *raft.TimeoutNowResponse,
+) error {
+	time.Sleep(n.timeoutNowDelay)
+	return errInjected
 }
 
 func (n *network) RequestVote(
