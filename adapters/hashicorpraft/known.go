@@ -121,6 +121,13 @@ var (
 			"winner, so it rejects the pre-votes of all others after that leader is gone",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1480",
 	}
+	// A pattern alone would excuse any candidate that does not follow the leader of its term.
+	transferTargetCampaigns = raftiface.KnownIssue{
+		Property: "Election Timeout", Scenario: "chaos/Combinations", Seeds: []uint64{85},
+		Pattern: `Election timeout reached`,
+		Reason:  "the target of a transfer stays a candidate if another replica wins its term, and then deposes it",
+		URL:     transferTargetKeepsLeader.URL,
+	}
 	slowHeartbeatKeepsLeader = raftiface.KnownIssue{
 		Fact:    raftiface.FactHeartbeatOutlastsTimeout,
 		Pattern: candidateKeepsLeader.Pattern,
