@@ -40,3 +40,13 @@ func TestMistakeIsABrokenGuarantee(t *testing.T) {
 	defer func() { assert.Equal(t, &raftiface.GuaranteeError{What: "the library loses index 5"}, recover()) }()
 	r.GetState()
 }
+
+func TestOnlyALastingContradictionCounts(t *testing.T) {
+	s := statusCheck{notified: true}
+	for range maxContradictions {
+		assert.Empty(t, s.compare(raft.Follower, false))
+	}
+	assert.NotEmpty(t, s.compare(raft.Follower, false))
+	assert.Empty(t, s.compare(raft.Leader, true))
+	assert.Empty(t, s.compare(raft.Leader, false), "the count starts again")
+}

@@ -12,9 +12,9 @@
 //
 // The suites see only what raftiface can express. The adapter also checks that requests get a
 // truthful answer and snapshots the right metadata (checks.go), that invalid requests are refused
-// (invalid.go), and that no write is one that a production store may refuse (strictstore.go).
-// It does not test a successful Restore, automatic snapshots, address changes,
-// notifications, read errors of the stores, or protocol versions before 3.
+// (invalid.go), that State, LeaderCh and LeaderWithID agree (status.go), and that no write is one that a production
+// store may refuse (strictstore.go). It does not test a successful Restore, Barrier, ReloadConfig, automatic snapshots,
+// address changes, observers, read errors of the stores, or protocol versions before 3.
 //
 // # What the seed chooses
 //

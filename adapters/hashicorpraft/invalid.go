@@ -45,6 +45,7 @@ func (r *Raft) invalidRequests() []invalidRequest {
 // sendInvalidRequests sends the invalid requests in turn until Kill. The library does not queue any of them, so one
 // that never gets an answer shows as a goroutine leak.
 func (r *Raft) sendInvalidRequests() {
+	var status statusCheck
 	for {
 		for _, request := range r.invalidRequests() {
 			select {
@@ -60,6 +61,7 @@ func (r *Raft) sendInvalidRequests() {
 			if err == nil {
 				r.report("the library accepts %s", request.what)
 			}
+			status.observe(r)
 		}
 	}
 }

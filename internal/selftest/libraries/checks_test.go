@@ -38,6 +38,10 @@ var wrongAnswers = []textbookBug{
 		"b.respond(r.liveBootstrap(b.configuration))", "if BUG { b.respond(nil) } else { OLD }",
 	},
 	{
+		"contradicts itself", "election/.*", "raft.go",
+		"overrideNotifyBool(r.leaderCh, false)", "if !BUG { OLD }",
+	},
+	{
 		"cannot open the snapshot", "snapshot/Basic", "snapshot.go",
 		"err == nil", "SWAP(OLD, false)",
 	},
