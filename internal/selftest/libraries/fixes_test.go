@@ -33,13 +33,14 @@ type realBug struct {
 
 // A half is a set of real bugs. The open half shows what the suites lack. The closed half tells whether an improvement
 // also finds bugs that its author has not seen, so nothing may print which bugs it has, or which of them are missed.
+// The later set is closed as well, and continues with older fixes.
 type half struct {
 	name     string
 	bugs     []realBug
 	isClosed bool
 }
 
-var halves = []half{{"open", openBugs, false}, {"closed", closedBugs, true}}
+var halves = []half{{"open", openBugs, false}, {"closed", closedBugs, true}, {"later", laterBugs, true}}
 
 // TestRealBugs measures how many real bugs a default run catches, in either form of the adapter. A miss does not fail
 // the test.
