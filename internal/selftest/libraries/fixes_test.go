@@ -33,7 +33,7 @@ type realBug struct {
 
 // A half is a set of real bugs. The open half shows what the suites lack. The closed half tells whether an improvement
 // also finds bugs that its author has not seen, so nothing may print which bugs it has, or which of them are missed.
-// The later set is closed as well, and continues with older fixes.
+// The third set is closed as well, and continues with older fixes.
 type half struct {
 	name     string
 	bugs     []realBug

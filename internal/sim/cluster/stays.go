@@ -72,8 +72,8 @@ func (c *Cluster) beginControlExperiment() (leader, term int) {
 	return leader, c.Term(leader)
 }
 
-// hasHandedOver reports whether the leader of a term, which has just stepped down, has a successor that did not wait for
-// a timeout. A Raft may rotate its leadership by such transfers, because clients lose nothing by it.
+// hasHandedOver reports whether the leader of a term, which has just stepped down, has a successor that did not wait
+// for a timeout. A Raft may rotate its leadership by such transfers, because clients lose nothing by it.
 func (c *Cluster) hasHandedOver(term int) bool {
 	return c.Features().LeaderTransfer && c.Until(c.Heartbeat(), func() bool {
 		successor, newest := c.newestLeader(c.AllConnected())
