@@ -27,8 +27,8 @@ const (
 	// FactCandidateGotSnapshot is a cluster without a leader, in which a candidate has received a snapshot of its own
 	// term, and no AppendEntries since.
 	FactCandidateGotSnapshot FactKind = "candidate-got-snapshot"
-	// FactTransferTargetLost is a cluster without a leader, in which a candidate that had received TimeoutNow lost its
-	// election, and heard from the winner only before its next attempt.
+	// FactTransferTargetLost is a candidate that had received TimeoutNow, lost its election, and heard from the winner
+	// only before its next attempt. Either the cluster has no leader, or that attempt comes too early.
 	FactTransferTargetLost FactKind = "transfer-target-lost"
 	// FactRetriesWithoutPreVote is a candidate that asked for pre-votes before its first election, but not before the
 	// following ones.

@@ -2,7 +2,6 @@ package hashicorpraft
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -39,7 +38,6 @@ func WithoutPreVote() raftiface.Implementation {
 	impl := Implementation()
 	impl.Name += " without pre-vote"
 	impl.Features.PreVote = false
-	impl.Known = slices.Concat(impl.Known, []raftiface.KnownIssue{transferTargetCampaigns})
 	impl.Make = maker(func(config *raft.Config, c raftiface.Chooser) {
 		chooseTrailingLogs(config, c)
 		config.PreVoteDisabled = true

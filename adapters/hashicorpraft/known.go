@@ -121,12 +121,10 @@ var (
 			"winner, so it rejects the pre-votes of all others after that leader is gone",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1480",
 	}
-	// A pattern alone would excuse any candidate that does not follow the leader of its term.
 	transferTargetCampaigns = raftiface.KnownIssue{
-		Property: "Election Timeout", Scenario: "chaos/Combinations", Seeds: []uint64{85},
-		Pattern: `Election timeout reached`,
-		Reason:  "the target of a transfer stays a candidate if another replica wins its term, and then deposes it",
-		URL:     transferTargetKeepsLeader.URL,
+		Fact:   raftiface.FactTransferTargetLost,
+		Reason: "the target of a transfer stays a candidate if another replica wins its term, and then deposes it",
+		URL:    transferTargetKeepsLeader.URL,
 	}
 	slowHeartbeatKeepsLeader = raftiface.KnownIssue{
 		Fact:    raftiface.FactHeartbeatOutlastsTimeout,
@@ -211,6 +209,7 @@ var known = slices.Concat(
 	violating(leadsLaterTerm, "Election Safety", "Election Quorum"),
 	violating(candidateKeepsLeader, "Election Liveness", "Commit Liveness"),
 	violating(transferTargetKeepsLeader, "Election Liveness", "Commit Liveness"),
+	violating(transferTargetCampaigns, "Election Timeout"),
 	violating(slowHeartbeatKeepsLeader, "Election Liveness", "Commit Liveness"),
 	violating(appendsInSuccessorsTerm, "State Machine Safety"),
 	violating(sendsNewerEntries, "Term Update", "Leader Append-Only"),

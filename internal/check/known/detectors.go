@@ -26,7 +26,7 @@ var detectors = []struct {
 	{raftiface.FactCandidateGotSnapshot, candidateGotSnapshot,
 		[]outcome.Property{outcome.ElectionLiveness, outcome.CommitLiveness}},
 	{raftiface.FactTransferTargetLost, transferTargetLost,
-		[]outcome.Property{outcome.ElectionLiveness, outcome.CommitLiveness}},
+		[]outcome.Property{outcome.ElectionLiveness, outcome.CommitLiveness, outcome.ElectionTimeout}},
 	{raftiface.FactRetriesWithoutPreVote, retriesWithoutPreVote, []outcome.Property{outcome.Feature}},
 	{raftiface.FactForgetsLedTerm, forgetsLedTerm,
 		[]outcome.Property{outcome.TermMonotonicity, outcome.OneVote, outcome.LeaderAppendOnly}},

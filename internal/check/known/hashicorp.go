@@ -29,6 +29,9 @@ const (
 // term, and the lower term is written last. The function infers that lower term from the failure, and then looks for
 // the race.
 func changedTermsConcurrently(v *failureTrace) bool {
+	if restarted := v.Failure.Copy; restarted != nil {
+		return v.racedWithLaterTerm(restarted.Replica, restarted.Term)
+	}
 	if violation := v.Violation(); violation != nil {
 		last := violation.Facts[len(violation.Facts)-1]
 		return v.racedWithLaterTerm(last.Replica, last.Term)
@@ -915,33 +918,45 @@ func (v *failureTrace) leftWaiting(t record.Transfer, term int) bool {
 // transferTargetLost detects [raftiface.FactTransferTargetLost]. It looks for a target that lost the election which
 // TimeoutNow started, heard from the winner during that same election, and still competes for votes.
 func transferTargetLost(v *failureTrace) bool {
+	if m := v.InvalidMessage(); m != nil {
+		_, lost := v.lostAsTarget(m.Event.From, m.Event.Message.Raft.Term-1)
+		return lost
+	}
 	if v.leader() >= 0 {
 		return false
 	}
 
 	for replica, status := range v.status {
-		timeoutNow := latest(v.receivedBy(replica), (*exchange).isTimeoutNow)
-		election := latest(v.sentBy(replica), func(x *exchange) bool { return x.Kind == raftiface.MessageRequestVote })
-		if !status.Up || timeoutNow == nil || election == nil || election.Term != status.Term {
-			continue
-		}
-		fromWinner := latest(v.receivedBy(replica), func(x *exchange) bool {
-			return rules.IsReplication(&x.Message) && x.Term == election.Term
-		})
-		if fromWinner == nil || fromWinner.begin < timeoutNow.begin || timeoutNow.begin < v.booted[replica] {
-			continue
-		}
-
-		// Any other attempt after TimeoutNow is an ordinary election, in which the winner's request ends the candidacy.
-		hasTriedAgain := slices.ContainsFunc(v.sentBy(replica), func(x *exchange) bool {
-			isOtherAttempt := !rules.IsReplication(&x.Message) && x.Term != election.Term
-			return isOtherAttempt && timeoutNow.end < x.begin && x.begin < fromWinner.begin
-		})
-		if !hasTriedAgain && v.competesForVotes(replica, fromWinner.begin) {
+		heardAt, lost := v.lostAsTarget(replica, status.Term)
+		if status.Up && lost && v.competesForVotes(replica, heardAt) {
 			return true
 		}
 	}
 	return false
+}
+
+// lostAsTarget reports whether TimeoutNow made a replica a candidate of a term, and when it last heard from the winner.
+func (v *failureTrace) lostAsTarget(replica, term int) (heardAt time.Duration, lost bool) {
+	timeoutNow := latest(v.receivedBy(replica), (*exchange).isTimeoutNow)
+	election := latest(v.sentBy(replica), func(x *exchange) bool {
+		return x.Kind == raftiface.MessageRequestVote && x.Term == term
+	})
+	fromWinner := latest(v.receivedBy(replica), func(x *exchange) bool {
+		return rules.IsReplication(&x.Message) && x.Term == term
+	})
+	if timeoutNow == nil || election == nil || fromWinner == nil {
+		return 0, false
+	}
+	if fromWinner.begin < timeoutNow.begin || timeoutNow.begin < v.booted[replica] {
+		return 0, false
+	}
+
+	// Any other attempt after TimeoutNow is an ordinary election, in which the winner's request ends the candidacy.
+	hasTriedAgain := slices.ContainsFunc(v.sentBy(replica), func(x *exchange) bool {
+		isOtherAttempt := !rules.IsReplication(&x.Message) && x.Term != term
+		return isOtherAttempt && timeoutNow.end < x.begin && x.begin < fromWinner.begin
+	})
+	return fromWinner.begin, !hasTriedAgain
 }
 
 // competesForVotes reports whether a replica has campaigned since a given time, and has lately answered another

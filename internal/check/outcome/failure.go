@@ -61,6 +61,8 @@ type Failure struct {
 	EndedRun bool `json:",omitempty"`
 	// InAudit marks the failure of a replica's copy. It shows what a crash would have done, although there was none.
 	InAudit bool `json:",omitempty"`
+	// Copy is what such a copy has started with, if it has lost a promise.
+	Copy *CopyState `json:"-"`
 	// Excess is how many messages an idle leader has sent too many in the last second. It is 0 for other failures.
 	Excess int `json:"-"`
 	// UnderBallast marks a warning about time, from when snapshots were only delayed as if they were large.
@@ -177,3 +179,6 @@ func Headline(p Property, anomaly string, at time.Duration) string {
 	}
 	return s
 }
+
+// A CopyState is the term that a replica would have had after a crash.
+type CopyState struct{ Replica, Term int }

@@ -87,6 +87,7 @@ func TestEachPromiseIsAudited(t *testing.T) {
 			require.Equal(t, property, f.Property)
 			require.Contains(t, f.What[0], text)
 			require.True(t, f.InAudit)
+			require.NotNil(t, f.Copy)
 		}
 	}
 }

@@ -26,6 +26,8 @@ type sandbox struct {
 	stops  []func()      // by replica; nil while it has no copy
 	news   chan struct{} // has an element if sent has grown
 
+	restarted *outcome.CopyState // of the sample's copy; nil until that has started
+
 	mu   sync.Mutex
 	sent []trace.Event
 }

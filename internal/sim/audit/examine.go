@@ -88,6 +88,7 @@ func (b *sandbox) checkTerm(raft raftiface.Raft) {
 	promise := b.sample.promises.Term
 	var term int
 	b.call(b.sample.env.Me, "GetState", func() { term, _ = raft.GetState() })
+	b.restarted = &outcome.CopyState{Replica: b.sample.env.Me, Term: term}
 	if promise.IsMade() && term < promise.Term {
 		b.fail(outcome.TermMonotonicity, "its term", promise,
 			fmt.Sprintf("replied to replica %d in term %d", promise.To, promise.Term), fmt.Sprint("is in term ", term))
@@ -177,7 +178,7 @@ func (b *sandbox) reportConfiguration(did string) {
 func (b *sandbox) fail(property outcome.Property, lost string, promise rules.Promise, promised, did string) {
 	s := b.sample
 	b.sim.Report(outcome.Failure{
-		Property: property, At: s.at,
+		Property: property, At: s.at, Copy: b.restarted,
 		What: []string{
 			fmt.Sprintf("a crash of replica %d at %.6fs would have lost %s: it %s at %.6fs, but a copy that restarts "+
 				"from its disk of that moment %s", s.env.Me, s.at.Seconds(), lost, promised, promise.At.Seconds(), did),
