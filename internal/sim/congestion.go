@@ -13,8 +13,9 @@ import (
 )
 
 // Raft guarantees progress only while messages arrive well within its timeouts (§5.6), so a correct cluster may stall
-// as long as large messages cross a slow link. When a [Deadline] expires in that state, the simulator records a warning
-// and makes the links and disks fast. A cluster that stays stalled after that violates liveness.
+// as long as large messages cross a slow link or reach a slow disk. When a [Deadline] expires in that state, the
+// simulator records a warning and makes the links and disks fast. A cluster that stays stalled after that violates
+// liveness.
 //
 // A snapshot livelock gets no such help. If a snapshot reaches a follower again and again, from a leader that the
 // follower still accepts, then the network does its job, and the replicas fail to use what it delivers.
@@ -134,14 +135,21 @@ func (s *Sim) relieveCongestion(begin time.Duration) (drained time.Duration) {
 	slow := s.sizes.slow
 	livelock := s.describeLivelock(recentSince)
 	s.sizes.mu.Unlock()
-	if slow.last.At <= recentSince || livelock != "" {
+	hasSlowMessages := slow.last.At > recentSince
+	slowSave := time.Duration(s.sizes.slowSave.Load())
+	if !hasSlowMessages && slowSave <= recentSince || livelock != "" {
 		return 0
 	}
 
 	warning := s.Failure(outcome.Congestion, fmt.Sprintf(
 		"the cluster stalled for %v, and recovered only after raftcheck had made its links and disks fast",
 		rounded(s.Now()-begin)))
-	warning.What = append(warning.What, s.describeSlow(slow))
+	if hasSlowMessages {
+		warning.What = append(warning.What, s.describeSlow(slow))
+	} else {
+		warning.What = append(warning.What,
+			fmt.Sprintf("large snapshots kept a disk busy, the last one from %.6fs on", slowSave.Seconds()))
+	}
 	if election := s.triggers.LastElection(); election > recentSince {
 		warning.What = append(warning.What, fmt.Sprintf("elections continued until %.6fs", election.Seconds()))
 	}

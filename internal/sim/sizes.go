@@ -30,6 +30,7 @@ type sizes struct {
 	whole     atomic.Int64 // the real size of the largest snapshot; a smaller message is a part of one
 	largest   atomic.Int64 // the most real bytes that a node has saved
 	drained   atomic.Int64 // see relieveCongestion
+	slowSave  atomic.Int64 // when a node last began to save a snapshot that keeps its disk busy for long
 
 	mu      sync.Mutex
 	slow    series // messages that occupy their link for long; guarded by mu
@@ -140,6 +141,9 @@ func (s *Sim) delayWrite(n *node, w write) {
 		s.CountGuarantee(largeSnapshots)
 		s.recordInstall(n)
 		w.bytes += int(ballast)
+		if s.sizes.saveTime(w.bytes) >= slowTransfer {
+			s.sizes.slowSave.Store(int64(s.Now()))
+		}
 	}
 	if took := s.sizes.saveTime(w.bytes); w.bytes > page && took > 0 {
 		s.delaySave(n.number, took)
