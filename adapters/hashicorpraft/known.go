@@ -133,6 +133,11 @@ var (
 			"so the candidate rejects the pre-votes of all others",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1489",
 	}
+	slowHeartbeatReplacesLeader = raftiface.KnownIssue{
+		Pattern: `State is Leader, LeaderCh last sent true, and LeaderWithID names this server: false`,
+		Reason:  "a slow heartbeat handler records its sender as the leader after the replica has won an election",
+		URL:     slowHeartbeatKeepsLeader.URL,
+	}
 	appendsInSuccessorsTerm = raftiface.KnownIssue{
 		Fact: raftiface.FactAppendsInSuccessorsTerm,
 		Reason: "a heartbeat raises the term of a leader just before it appends an entry, " +
@@ -211,6 +216,7 @@ var known = slices.Concat(
 	violating(transferTargetKeepsLeader, "Election Liveness", "Commit Liveness"),
 	violating(transferTargetCampaigns, "Election Timeout"),
 	violating(slowHeartbeatKeepsLeader, "Election Liveness", "Commit Liveness"),
+	violating(slowHeartbeatReplacesLeader, "Library Guarantee"),
 	violating(appendsInSuccessorsTerm, "State Machine Safety"),
 	violating(sendsNewerEntries, "Term Update", "Leader Append-Only"),
 	violating(keepsHalfAVote, "Persist Before Reply", "Election Restriction"),
