@@ -99,6 +99,8 @@ type Scenario struct {
 	// Run is the scenario itself. It calls methods of the cluster, on one goroutine. The
 	// first failure ends it.
 	Run func(c *cluster.Cluster)
+	// Basic replaces Run in a scenario that also suits a library with its own transport and storage.
+	Basic func(c cluster.Basic)
 	// Service replaces Run in a scenario for a key-value service.
 	Service func(c *services.Services)
 	// Program replaces Run in a scenario for programs. With StartsOld, the servers start with the version
@@ -132,11 +134,19 @@ type Scenario struct {
 	Reduce func(r Reduction) Reduced
 }
 
+// ForRaft returns Run or Basic, or nil if the scenario has neither.
+func (sc Scenario) ForRaft() func(*cluster.Cluster) {
+	if sc.Basic != nil {
+		return func(c *cluster.Cluster) { sc.Basic(c.Basic()) }
+	}
+	return sc.Run
+}
+
 // Validate returns an error if a scenario lacks something or contradicts itself.
 func (s Suite) Validate() error {
 	seen := map[string]bool{}
 	for _, sc := range s.Scenarios {
-		hasFunction := sc.Run != nil || sc.Vary != nil || sc.Service != nil || sc.Store != nil
+		hasFunction := sc.ForRaft() != nil || sc.Vary != nil || sc.Service != nil || sc.Store != nil
 		switch {
 		case sc.Name == "" || sc.Claim == "" || sc.Paper == "" || !hasFunction:
 			return fmt.Errorf("suite %s: scenario %q needs a name, a claim, a paper section and a function",

@@ -71,7 +71,7 @@ func (raftSystem) CanOmitFaults() bool { return true }
 
 func (s raftSystem) Play(t *testing.T, sc Scenario, config sim.Config) *record.Result {
 	config.Implementation = s.Implementation
-	return cluster.Run(t, sc.Configure(config), sc.SnapshotEvery, sc.Run)
+	return cluster.Run(t, sc.Configure(config), sc.SnapshotEvery, sc.ForRaft())
 }
 
 // Service returns the system for [Scenario.Service].

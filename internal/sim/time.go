@@ -36,6 +36,9 @@ func (s *Sim) Now() time.Duration { return s.net.Now() }
 // it also grows with the time that large data takes.
 func (s *Sim) ElectionTimeout() time.Duration { return 2*s.timing.Election + s.dataTime() }
 
+// Election returns the time of an election that the implementation declares.
+func (s *Sim) Election() time.Duration { return s.timing.Election }
+
 // Heartbeat returns the longest time between two messages of a leader to a follower that the
 // implementation declares. If it declares none, this is the default, or the measured time if that is
 // longer.

@@ -6,7 +6,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim/cluster"
 )
 
-func basicAgree(c *cluster.Cluster) {
+func basicAgree(c cluster.Basic) {
 	c.CheckOneLeader()
 	for replica := range c.Size() {
 		c.Check(c.Applied(replica) == 0, "replica %d applied index %d before the first call to Start",
@@ -21,7 +21,7 @@ func basicAgree(c *cluster.Cluster) {
 	c.CheckNoForeign()
 }
 
-func followerFailure(c *cluster.Cluster) {
+func followerFailure(c cluster.Basic) {
 	c.StartClients(2, 4)
 	c.Commit(3)
 	first := c.CheckOneLeader()
@@ -36,7 +36,7 @@ func followerFailure(c *cluster.Cluster) {
 	c.Require(c.CheckNoCommit(leader), "the leader without a quorum refused the command")
 }
 
-func leaderFailure(c *cluster.Cluster) {
+func leaderFailure(c cluster.Basic) {
 	c.StartClients(2, 4)
 	c.Commit(3)
 	c.Disconnect(c.CheckOneLeader())
@@ -55,7 +55,7 @@ func leaderFailure(c *cluster.Cluster) {
 	}
 }
 
-func failAgree(c *cluster.Cluster) {
+func failAgree(c cluster.Basic) {
 	c.StartClients(2, 4)
 	c.Commit(3)
 	away := c.NextAfter(c.CheckOneLeader(), 1)
@@ -74,13 +74,13 @@ func failAgree(c *cluster.Cluster) {
 
 // waitQuietly waits for an election timeout without clients. Otherwise the leader would
 // send their commands to the disconnected replica again and again.
-func waitQuietly(c *cluster.Cluster) {
+func waitQuietly(c cluster.Basic) {
 	c.StopClients()
 	c.Sleep(c.ElectionTimeout())
 	c.StartClients(2, 4)
 }
 
-func failNoAgree(c *cluster.Cluster) {
+func failNoAgree(c cluster.Basic) {
 	c.StartClients(2, 4)
 	c.Commit(5)
 	leader := c.CheckOneLeader()
@@ -117,7 +117,7 @@ func concurrentStarts(c *cluster.Cluster) {
 	})
 }
 
-func rejoin(c *cluster.Cluster) {
+func rejoin(c cluster.Basic) {
 	c.StartClients(2, 4)
 	c.Commit(3)
 	first := c.CheckOneLeader()

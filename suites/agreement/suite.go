@@ -19,7 +19,7 @@ var Suite = scenario.Suite{
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
-			Run:      basicAgree,
+			Basic:    basicAgree,
 		},
 		{
 			Name:     "RPCBytes",
@@ -35,7 +35,7 @@ var Suite = scenario.Suite{
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
-			Run:      followerFailure,
+			Basic:    followerFailure,
 		},
 		{
 			Name: "LeaderFailure",
@@ -44,7 +44,7 @@ var Suite = scenario.Suite{
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
-			Run:      leaderFailure,
+			Basic:    leaderFailure,
 		},
 		{
 			Name:     "FailAgree",
@@ -52,7 +52,7 @@ var Suite = scenario.Suite{
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
-			Run:      failAgree,
+			Basic:    failAgree,
 		},
 		{
 			Name: "FailNoAgree",
@@ -61,7 +61,7 @@ var Suite = scenario.Suite{
 			Paper:    "§5.3",
 			Replicas: 5,
 			Volatile: true,
-			Run:      failNoAgree,
+			Basic:    failNoAgree,
 		},
 		{
 			Name:     "ConcurrentStarts",
@@ -77,7 +77,7 @@ var Suite = scenario.Suite{
 			Paper:    "§5.3",
 			Replicas: 3,
 			Volatile: true,
-			Run:      rejoin,
+			Basic:    rejoin,
 		},
 		{
 			Name: "Backup",

@@ -183,7 +183,7 @@ func isolatedReplicaReturns(c *cluster.Cluster) {
 	}
 }
 
-func initialElection(c *cluster.Cluster) {
+func initialElection(c cluster.Basic) {
 	var leader, term int
 	var idle time.Duration
 	stays := c.Until(c.ElectionTimeout(), func() bool { // another candidate may have started an election
@@ -196,7 +196,7 @@ func initialElection(c *cluster.Cluster) {
 		idle, leader, term)
 }
 
-func reElection(c *cluster.Cluster) {
+func reElection(c cluster.Basic) {
 	first := c.CheckOneLeader()
 
 	c.Disconnect(first)
@@ -218,7 +218,7 @@ func reElection(c *cluster.Cluster) {
 
 // longWithoutQuorum disconnects all replicas for hundreds of elections. Then all except the former
 // leader reach each other again.
-func longWithoutQuorum(c *cluster.Cluster) {
+func longWithoutQuorum(c cluster.Basic) {
 	leader := c.CheckOneLeader()
 	c.Disconnect(c.Others()...)
 	c.Sleep(12 * c.ElectionTimeout())
@@ -227,7 +227,7 @@ func longWithoutQuorum(c *cluster.Cluster) {
 	c.CheckTerms()
 }
 
-func manyElections(c *cluster.Cluster) {
+func manyElections(c cluster.Basic) {
 	c.CheckOneLeader()
 	for range 10 {
 		away := c.Rand.Perm(c.Size())[:3]

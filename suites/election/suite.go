@@ -19,7 +19,7 @@ var Suite = scenario.Suite{
 			Replicas:      3,
 			ElectionsOnly: true,
 			Volatile:      true,
-			Run:           initialElection,
+			Basic:         initialElection,
 		},
 		{
 			Name: "ReElection",
@@ -29,7 +29,7 @@ var Suite = scenario.Suite{
 			Replicas:      3,
 			ElectionsOnly: true,
 			Volatile:      true,
-			Run:           reElection,
+			Basic:         reElection,
 		},
 		{
 			Name:          "ManyElections",
@@ -38,7 +38,7 @@ var Suite = scenario.Suite{
 			Replicas:      7,
 			ElectionsOnly: true,
 			Volatile:      true,
-			Run:           manyElections,
+			Basic:         manyElections,
 		},
 		{
 			Name: "LongWithoutQuorum",
@@ -48,7 +48,7 @@ var Suite = scenario.Suite{
 			Replicas:      3,
 			ElectionsOnly: true,
 			Volatile:      true,
-			Run:           longWithoutQuorum,
+			Basic:         longWithoutQuorum,
 		},
 		{
 			Name: "VoteSurvivesCrash",
@@ -99,7 +99,7 @@ var Suite = scenario.Suite{
 			Paper:    "§5.2",
 			Replicas: 4,
 			Volatile: true,
-			Run:      evenSplit,
+			Basic:    evenSplit,
 		},
 		{
 			Name:          "FirstVoteReplyLost",

@@ -264,7 +264,7 @@ func lateVoteReplies(c *cluster.Cluster) {
 
 // evenSplit partitions a cluster of four into halves. Two replicas are not a majority,
 // neither for an election nor for a commit.
-func evenSplit(c *cluster.Cluster) {
+func evenSplit(c cluster.Basic) {
 	reached := false
 	for range 5 {
 		c.Commit(c.Size())

@@ -7,7 +7,7 @@ import (
 	"github.com/raftcheck/raftcheck/labrpc"
 )
 
-func persist1(c *cluster.Cluster) {
+func persist1(c cluster.Basic) {
 	c.StartClients(2, 4)
 	c.Commit(3)
 	c.CrashAll()
@@ -31,7 +31,7 @@ func persist1(c *cluster.Cluster) {
 	c.Commit(3)
 }
 
-func persist2(c *cluster.Cluster) {
+func persist2(c cluster.Basic) {
 	c.StartClients(2, 4)
 	for range 5 {
 		c.Commit(5)
@@ -51,7 +51,7 @@ func persist2(c *cluster.Cluster) {
 	c.Commit(5)
 }
 
-func persist3(c *cluster.Cluster) {
+func persist3(c cluster.Basic) {
 	c.StartClients(2, 4)
 	c.Commit(3)
 	leader := c.CheckOneLeader()
@@ -74,7 +74,7 @@ var slow = labrpc.Conditions{Delay: 200 * time.Microsecond, Jitter: 30 * time.Mi
 // figure8 plays random variants of the paper's Figure 8. Leaders crash when only some
 // replicas have their entries, and are elected again after others have accepted different
 // ones. Messages that a crashed replica has just sent are lost too.
-func figure8(c *cluster.Cluster) {
+func figure8(c cluster.Basic) {
 	c.SetNetwork(slow)
 	c.Commit(1)
 	crashes := 0
@@ -115,7 +115,7 @@ func figure8(c *cluster.Cluster) {
 }
 
 // anyLeader returns a replica that says that it is leader, or -1.
-func anyLeader(c *cluster.Cluster) int {
+func anyLeader(c cluster.Basic) int {
 	for replica := range c.Size() {
 		if c.IsUp(replica) && c.IsLeader(replica) {
 			return replica
@@ -125,7 +125,7 @@ func anyLeader(c *cluster.Cluster) int {
 }
 
 // away returns the replicas that are down.
-func away(c *cluster.Cluster) (down []int) {
+func away(c cluster.Basic) (down []int) {
 	for replica := range c.Size() {
 		if !c.IsUp(replica) {
 			down = append(down, replica)
@@ -135,6 +135,6 @@ func away(c *cluster.Cluster) (down []int) {
 }
 
 // upTo returns a random duration below most.
-func upTo(c *cluster.Cluster, most time.Duration) time.Duration {
+func upTo(c cluster.Basic, most time.Duration) time.Duration {
 	return time.Duration(c.Rand.Int64N(int64(most)))
 }

@@ -79,7 +79,7 @@ func everySnapshotSave(c *cluster.Cluster) {
 				crashAt(victim, k)
 				for i := 0; i < many && c.IsUp(victim); i++ {
 					c.StartMany(leader, 1)
-					c.Sleep(upTo(c, c.Heartbeat()/4))
+					c.Sleep(upTo(c.Basic(), c.Heartbeat()/4))
 				}
 				reached = reached || !c.IsUp(victim)
 				c.Reboot(victim)

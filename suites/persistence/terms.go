@@ -100,9 +100,9 @@ func partitionAndHeal(c *cluster.Cluster, wait func(time.Duration)) {
 	order := c.Rand.Perm(c.Size())
 	n := 1 + c.Rand.IntN(c.Size()-1)
 	c.Partition(order[:n], order[n:])
-	wait(c.Scaled(upTo(c, 1500*time.Millisecond)))
+	wait(c.Scaled(upTo(c.Basic(), 1500*time.Millisecond)))
 	c.Heal()
-	wait(c.Scaled(upTo(c, time.Second)))
+	wait(c.Scaled(upTo(c.Basic(), time.Second)))
 }
 
 // A twoTermRound says how a follower learns of two terms. It gets AppendEntries of both, and the fields let it get a

@@ -11,7 +11,7 @@ import (
 // that no unlucky run fails a correct Raft.
 const timeout = time.Minute
 
-func unreliableAgree(c *cluster.Cluster) {
+func unreliableAgree(c cluster.Basic) {
 	c.SetNetwork(labrpc.Unreliable)
 	var taken []cluster.Proposal
 	for range 49 {
@@ -37,7 +37,7 @@ func unreliableAgree(c *cluster.Cluster) {
 var reordering = labrpc.Conditions{Delay: 100 * time.Microsecond, Jitter: 26 * time.Millisecond, Loss: 0.1,
 	Duplicate: 0.2, Late: 0.3, LateBy: 2 * time.Second}
 
-func figure8(c *cluster.Cluster) {
+func figure8(c cluster.Basic) {
 	c.SetNetwork(labrpc.Unreliable)
 	c.CommitWithin(timeout, 1)
 	away, disconnected := map[int]bool{}, 0
@@ -74,7 +74,7 @@ func figure8(c *cluster.Cluster) {
 	c.Require(disconnected >= 3, "only %d leaders were disconnected; Figure 8 needs three", disconnected)
 }
 
-func churn(c *cluster.Cluster, network labrpc.Conditions) {
+func churn(c cluster.Basic, network labrpc.Conditions) {
 	c.SetNetwork(network)
 	c.StartClients(3, 4)
 	for range 20 {
@@ -101,7 +101,7 @@ func churn(c *cluster.Cluster, network labrpc.Conditions) {
 // pause stops leaders for seconds while they still receive commands, like a long garbage
 // collection or the migration of a virtual machine. Afterwards they send all their
 // messages at once, in a term that may be over.
-func pause(c *cluster.Cluster) {
+func pause(c cluster.Basic) {
 	c.StartClients(3, 5)
 	for range 10 {
 		leader := c.CheckOneLeader()

@@ -54,7 +54,7 @@ func stepsOf(t *testing.T, suite scenario.Suite, name string) func(*cluster.Clus
 	t.Helper()
 	sc, err := suite.Find(name, "")
 	require.NoError(t, err)
-	return sc.Run
+	return sc.ForRaft()
 }
 
 // reference returns the reference Raft, with extensions only if the scenario needs them.

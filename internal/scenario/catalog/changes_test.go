@@ -49,7 +49,7 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 				changes, err := sim.ParseChanges(text)
 				require.NoError(t, err)
 				subject, limits := scenario.Raft(impl), bubble.Limits{Timeout: time.Minute, Memory: 2048}
-				if sc.Run == nil {
+				if sc.ForRaft() == nil {
 					subject = scenario.Service(example.Service())
 				}
 				return subject.Play(t, sc, sim.Config{Seed: seed, Changes: changes, Limits: limits})
@@ -61,7 +61,7 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 				events := slices.DeleteFunc(before.Trace.Events(), func(e trace.Event) bool {
 					return e.At < latest+time.Millisecond || e.At > before.Virtual-time.Millisecond
 				})
-				at, change := randomChange(random, events, sc.Run == nil)
+				at, change := randomChange(random, events, sc.ForRaft() == nil)
 				if change == "" || before.Failure != nil || before.Trace.Len() > len(before.Trace.Events()) {
 					return
 				}

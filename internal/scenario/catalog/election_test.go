@@ -78,7 +78,7 @@ func TestGreetingsAreNotPreVotes(t *testing.T) {
 			result := cluster.Run(t, sim.Config{
 				Implementation: impl, Replicas: sc.Replicas, Seed: 1,
 				Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048},
-			}, 0, sc.Run)
+			}, 0, sc.ForRaft())
 			require.Nil(t, result.Failure)
 			require.Empty(t, result.NotReached)
 		})

@@ -26,7 +26,7 @@ func mustPass(t *testing.T, impl raftiface.Implementation, sc scenario.Scenario,
 	subject := scenario.Raft(impl)
 	if sc.Groups > 0 {
 		subject = scenario.Service(example.WithShards())
-	} else if sc.Run == nil {
+	} else if sc.ForRaft() == nil {
 		subject = scenario.Service(example.Service())
 	}
 	r = subject.Play(t, sc, sim.Config{Seed: seed, Limits: bubble.Limits{Timeout: time.Minute, Memory: 2048}})

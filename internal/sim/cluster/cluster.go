@@ -21,6 +21,7 @@ import (
 // those of [sim.Sim], which has the faults: Crash, Restart, Disconnect, Partition and others.
 type Cluster struct {
 	*sim.Sim
+	*Leaders
 	config   sim.Config
 	timing   raftiface.Timing
 	replicas []atomic.Pointer[replica] // the latest one of each node
@@ -80,6 +81,7 @@ func Run(t *testing.T, config sim.Config, snapshotEvery int, scenario func(c *Cl
 		CallsHang:     config.Demands(sim.HangingCalls) && config.Pick(string(sim.HangingCalls), 2) == 0,
 	})
 
+	c.Leaders = NewLeaders(c.Sim, c.stateIfUp, 0)
 	c.Observer().Subscribe(c.view.Observe)
 	if config.Demands(sim.DiskAudit) && !config.Volatile && !config.Implementation.ElectionsOnly {
 		c.auditor = audit.New(c.Sim, config.Implementation)

@@ -258,7 +258,7 @@ func (c *Cluster) failCommit(what string, attempts []Proposal) {
 
 // startOnLeader gives a command to the connected leader with the highest term.
 func (c *Cluster) startOnLeader(value string) (p Proposal, ok bool) {
-	leader, _ := c.newestLeader(c.AllConnected())
+	leader, _ := c.NewestLeader(c.AllConnected())
 	if leader < 0 {
 		return Proposal{}, false
 	}
@@ -268,7 +268,7 @@ func (c *Cluster) startOnLeader(value string) (p Proposal, ok bool) {
 // awaitFollowers waits until n connected replicas are in the term of a connected leader.
 func (c *Cluster) awaitFollowers(timeout time.Duration, n int) {
 	followed := c.Until(timeout, func() bool {
-		leader, term := c.newestLeader(c.AllConnected())
+		leader, term := c.NewestLeader(c.AllConnected())
 		if leader < 0 {
 			return false
 		}
@@ -414,21 +414,10 @@ func (c *Cluster) CheckNotApplied(p Proposal, within time.Duration) {
 	c.FailBecause(f, explanation)
 }
 
-// CheckNoCommit gives a command to a replica that cannot reach a quorum. If the replica accepts it, no replica
-// may apply it.
-func (c *Cluster) CheckNoCommit(replica int) (accepted bool) {
-	p, accepted := c.Start(replica)
-	if accepted {
-		c.CheckNotApplied(p, c.ElectionTimeout())
-	}
-	return accepted
-}
+// CheckNoCommit is [Basic.CheckNoCommit].
+func (c *Cluster) CheckNoCommit(replica int) (accepted bool) { return c.Basic().CheckNoCommit(replica) }
 
-// CheckProgress is Check for a state that the cluster must reach. It fails the scenario with
-// [outcome.Progress].
+// CheckProgress is [Basic.CheckProgress].
 func (c *Cluster) CheckProgress(ok bool, format string, args ...any) {
-	c.StopIfFailed()
-	if !ok {
-		c.Fail(outcome.Progress, sim.Sprintf(format, args...))
-	}
+	c.Basic().CheckProgress(ok, format, args...)
 }

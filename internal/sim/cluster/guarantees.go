@@ -25,7 +25,7 @@ func (c *Cluster) checkFeature(ok bool, format string, args ...any) {
 // probeRefusals asks for transfers and changes that the contract forbids.
 func (c *Cluster) probeRefusals() {
 	features := c.config.Implementation.Features
-	leader, term := c.newestLeader(c.Others())
+	leader, term := c.NewestLeader(c.Others())
 	if leader < 0 {
 		return
 	}
@@ -62,7 +62,7 @@ func (c *Cluster) checkFollowerRefuses(follower, leader, term int) {
 // probeChanges changes some members, or removes all but the leader.
 func (c *Cluster) probeChanges() {
 	features := c.config.Implementation.Features
-	leader, _ := c.newestLeader(c.Others())
+	leader, _ := c.NewestLeader(c.Others())
 	i := c.Rand.IntN(c.Size())
 
 	switch {
@@ -121,7 +121,7 @@ func (c *Cluster) changeTo(goal func(present raftiface.Membership) raftiface.Mem
 
 // attemptChange asks the leader, if there is one, for a membership change, and waits for the result if it accepts.
 func (c *Cluster) attemptChange(to raftiface.Membership, timeout time.Duration) {
-	leader, term := c.newestLeader(c.Others())
+	leader, term := c.NewestLeader(c.Others())
 	if leader < 0 {
 		return
 	}
@@ -151,7 +151,7 @@ func (c *Cluster) probeTransfers(next int) {
 	timeout := c.probeTimeout()
 	deadline := c.NewDeadline(timeout)
 	for c.Members().Votes(next) {
-		leader, term := c.newestLeader(c.Others())
+		leader, term := c.NewestLeader(c.Others())
 		if leader == next {
 			return
 		}
@@ -181,7 +181,7 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 	}
 
 	c.Until(c.ElectionTimeout(), func() bool {
-		newest, newestTerm := c.newestLeader(c.Others())
+		newest, newestTerm := c.NewestLeader(c.Others())
 		return newest >= 0 && newestTerm > term
 	})
 	if !c.Leads(next, term+1) {
@@ -208,7 +208,7 @@ func (c *Cluster) transferOnce(leader, term, next int) {
 // unavailable. Those followers then return, and the leader leaves with a minority of the same size. The next election
 // thus depends on what remains of the first quorum, which includes the suspect if it is a follower.
 func (c *Cluster) probeQuorums(suspect, commands int) {
-	leader, _ := c.newestLeader(c.Others())
+	leader, _ := c.NewestLeader(c.Others())
 	followers := slices.DeleteFunc(slices.Clone(c.Members().Voters), func(i int) bool { return i == leader })
 	c.Rand.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
 	if i := slices.Index(followers, suspect); i >= 0 {
@@ -234,8 +234,8 @@ func (c *Cluster) probeQuorums(suspect, commands int) {
 
 // probeBridge lets a former leader among the absent replicas reach one follower of the new leader.
 func (c *Cluster) probeBridge(absent []int) {
-	old, term := c.newestLeader(absent)
-	leader, newTerm := c.newestLeader(c.Others(absent...))
+	old, term := c.NewestLeader(absent)
+	leader, newTerm := c.NewestLeader(c.Others(absent...))
 	followers := slices.DeleteFunc(c.Others(absent...), func(i int) bool { return i == leader || c.Term(i) <= term })
 	if old < 0 || newTerm <= term || len(followers) == 0 {
 		return
@@ -258,7 +258,7 @@ func (c *Cluster) probeBridge(absent []int) {
 func (c *Cluster) probeMinority(suspect int) {
 	c.firstElection = ""
 	for {
-		leader, term := c.newestLeader(c.Others())
+		leader, term := c.NewestLeader(c.Others())
 		absent := c.chooseMinority(leader, suspect)
 		if leader < 0 || absent == nil {
 			return
@@ -348,7 +348,7 @@ const maxBytesPerEntry = 200
 // snapshot, so no later save hides that a snapshot is not saved.
 func (c *Cluster) probeCompaction() {
 	c.resetSnapshots()
-	leader, _ := c.newestLeader(c.Others())
+	leader, _ := c.NewestLeader(c.Others())
 	if leader < 0 {
 		return
 	}

@@ -1,11 +1,8 @@
 package cluster
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
-	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/rules"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
@@ -42,22 +39,14 @@ func (r *replica) recordState(state rules.State, calledAt time.Duration) {
 	}
 }
 
-// newestLeader returns the leader with the highest term among the given replicas, and that term. It
-// returns -1 if none is leader.
-func (c *Cluster) newestLeader(among []int) (leader, term int) {
-	leader = -1
-	for _, i := range among {
-		r := c.running(i)
-		if r == nil {
-			continue
-		}
-		if t, leads := c.state(r); leads && (leader < 0 || t > term) {
-			leader = i
-			term = t
-		}
+// stateIfUp is a [StateFunc].
+func (c *Cluster) stateIfUp(replica int) (term int, isLeader, ok bool) {
+	r := c.running(replica)
+	if r == nil {
+		return 0, false, false
 	}
-	c.StopIfFailed()
-	return leader, term
+	term, isLeader = c.state(r)
+	return term, isLeader, true
 }
 
 // Term returns the term that a replica reports. The replica must be running.
@@ -80,61 +69,8 @@ func (c *Cluster) isLeader(replica int) bool { return c.running(replica) != nil 
 // Leader returns the running replica that is leader of the highest term, even if it is
 // disconnected. ok is false if no replica is leader.
 func (c *Cluster) Leader() (leader int, ok bool) {
-	leader, _ = c.newestLeader(c.Others())
+	leader, _ = c.NewestLeader(c.Others())
 	return leader, leader >= 0
-}
-
-// CheckOneLeader waits until one of the connected replicas, or of the given ones, is leader, and
-// returns it. If several are, it returns the one with the highest term.
-func (c *Cluster) CheckOneLeader(among ...int) (leader int) {
-	const beforeAllTerms = -1
-	return c.CheckLeaderAfter(beforeAllTerms, among...)
-}
-
-// CheckLeaderAfter is CheckOneLeader for a leader of a later term than the given one. The former
-// leader may not know yet that its term is over.
-func (c *Cluster) CheckLeaderAfter(term int, among ...int) (leader int) {
-	if len(among) == 0 {
-		among = c.AllConnected()
-	}
-
-	found := c.NewRoleDeadline(c.AfterOutage(c.ElectionTimeout())).Await(func() bool {
-		newest, newestTerm := c.newestLeader(among)
-		leader = newest
-		return newest >= 0 && newestTerm > term
-	})
-	if !found {
-		later := ""
-		if term >= 0 {
-			later = fmt.Sprintf(" in a term after %d", term)
-		}
-		what := sim.Sprintf("replicas %v, which can all reach each other, did not elect a leader%s within %v",
-			among, later, c.ElectionTimeout())
-		c.FailBecause(c.Failure(outcome.ElectionLiveness, what, c.describeStates(among)), c.Obstacles(among...))
-	}
-	return leader
-}
-
-// CheckNoLeader checks for the time of an election that none of the connected replicas, or of the
-// given ones, becomes leader. A replica that is leader already may remain leader, because it may not
-// know that its term is over.
-func (c *Cluster) CheckNoLeader(among ...int) {
-	if len(among) == 0 {
-		among = c.AllConnected()
-	}
-	_, initialTerm := c.newestLeader(among)
-	c.Until(c.timing.Election, func() bool {
-		leader, term := c.newestLeader(among)
-		if leader >= 0 && term > initialTerm {
-			what := fmt.Sprintf("replica %d says it is leader of term %d, "+
-				"but only %v of %d replicas can reach each other", leader, term, among, c.Size())
-			if members := c.Members(); !members.Equal(raftiface.AllVoters(c.Size())) {
-				what += fmt.Sprintf(", and the latest applied configuration is %v", members)
-			}
-			c.Fail(outcome.ElectionQuorum, what)
-		}
-		return false
-	})
 }
 
 // CheckStepsDown fails the scenario unless a replica stops being leader of a term within an election timeout. since is
@@ -144,43 +80,6 @@ func (c *Cluster) CheckStepsDown(leader, term int, since string, args ...any) {
 	steppedDown := c.NewRoleDeadline(c.ElectionTimeout()).Await(hasSteppedDown)
 	c.CheckProgress(steppedDown, "replica %d is still leader of term %d, %v after "+since,
 		append([]any{leader, term, c.ElectionTimeout()}, args...)...)
-}
-
-// CheckTerms waits until all connected replicas are in the same term, and returns it.
-func (c *Cluster) CheckTerms() (term int) {
-	among := c.AllConnected()
-	agree := c.Until(c.ElectionTimeout(), func() bool {
-		terms := map[int]bool{}
-		for _, i := range among {
-			if r := c.running(i); r != nil {
-				term, _ = c.state(r)
-				terms[term] = true
-			}
-		}
-		return len(terms) == 1
-	})
-	if !agree {
-		what := sim.Sprintf("the connected replicas did not agree on a term within %v", c.ElectionTimeout())
-		c.Fail(outcome.ElectionLiveness, what, c.describeStates(among))
-	}
-	return term
-}
-
-// describeStates lists the terms and roles of the running replicas among the given ones, for a failure message.
-func (c *Cluster) describeStates(among []int) string {
-	var states []string
-	for _, i := range among {
-		r := c.running(i)
-		if r == nil {
-			continue
-		}
-		if term, leader := c.state(r); leader {
-			states = append(states, fmt.Sprintf("replica %d is leader of term %d", i, term))
-		} else {
-			states = append(states, fmt.Sprintf("replica %d is in term %d", i, term))
-		}
-	}
-	return strings.Join(states, ", ")
 }
 
 // electAttempts is how many times Elect waits for an election.
@@ -195,7 +94,7 @@ func (c *Cluster) Elect(replica int, voters ...int) bool {
 	among := append([]int{replica}, voters...)
 	for range electAttempts {
 		elected := c.Until(c.timing.Election, func() bool {
-			leader, _ := c.newestLeader(among)
+			leader, _ := c.NewestLeader(among)
 			return leader == replica
 		})
 		if elected {

@@ -96,7 +96,7 @@ func (c *Cluster) Change(to raftiface.Membership) {
 		if c.Now() >= deadline {
 			c.failChange(to, c.Timeout())
 		}
-		leader, _ := c.newestLeader(c.AllConnected())
+		leader, _ := c.NewestLeader(c.AllConnected())
 		if leader >= 0 {
 			accepted := c.AskChange(leader, to)
 			if accepted {
@@ -109,7 +109,7 @@ func (c *Cluster) Change(to raftiface.Membership) {
 	}
 
 	c.Until(c.Timeout(), func() bool {
-		leader, _ := c.newestLeader(c.AllConnected())
+		leader, _ := c.NewestLeader(c.AllConnected())
 		return leader < 0 || c.MembersOn(leader).Equal(to)
 	})
 }

@@ -314,13 +314,13 @@ func (c *Cluster) checkLeavesJoint() {
 // checkVoterLeads waits until the leader is a voter. A leader that has removed itself must step down (thesis, section
 // 4.2.2).
 func (c *Cluster) checkVoterLeads() {
-	leader, term := c.newestLeader(c.Others())
+	leader, term := c.NewestLeader(c.Others())
 	if leader < 0 {
 		return
 	}
 	timeout := c.probeTimeout()
 	isResolved := func() bool {
-		_, newest := c.newestLeader(c.Others()) // A removed replica may never hear from its successor.
+		_, newest := c.NewestLeader(c.Others()) // A removed replica may never hear from its successor.
 		return c.Members().Votes(leader) || !c.Leads(leader, term) || newest > term
 	}
 	steppedDown := c.NewRoleDeadline(timeout).Await(isResolved)
@@ -352,7 +352,7 @@ func (c *Cluster) awaitIdleWork() string {
 
 	prober := c.pool.Prober()
 	answered := c.Eventually(timeout, func() (ok bool) {
-		if leader, _ := c.newestLeader(c.AllConnected()); leader >= 0 {
+		if leader, _ := c.NewestLeader(c.AllConnected()); leader >= 0 {
 			_, ok = prober.GetFrom(leader, "k0")
 		}
 		return ok

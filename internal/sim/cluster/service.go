@@ -46,7 +46,7 @@ func (c *Cluster) checkWholeService() {
 			c.checkChangeAndTransfer()
 			c.checkElection()
 		}
-		if leader, _ := c.newestLeader(c.Others()); leader >= 0 && c.Features().Shutdown && !c.config.Volatile {
+		if leader, _ := c.NewestLeader(c.Others()); leader >= 0 && c.Features().Shutdown && !c.config.Volatile {
 			c.Shutdown(leader)
 			c.RestartAll()
 			c.commitWithout(nil)
@@ -58,7 +58,7 @@ func (c *Cluster) checkChangeAndTransfer() {
 	if c.Features().Membership {
 		c.probeChanges()
 	}
-	leader, _ := c.newestLeader(c.Others())
+	leader, _ := c.NewestLeader(c.Others())
 	followers := slices.DeleteFunc(slices.Clone(c.Members().Voters), func(i int) bool { return i == leader })
 	if c.Features().LeaderTransfer && len(followers) > 0 {
 		c.probeTransfers(followers[c.Rand.IntN(len(followers))])
@@ -98,7 +98,7 @@ func (c *Cluster) checkSomeLeaderStays() {
 	timeout, tenure := c.probeTimeout(), c.Scaled(steadyTenure)
 	latest := "there was no leader"
 	stayed := c.Eventually(timeout, func() bool {
-		leader, term := c.newestLeader(c.AllConnected())
+		leader, term := c.NewestLeader(c.AllConnected())
 		if leader < 0 {
 			return false
 		}
@@ -144,7 +144,7 @@ func (c *Cluster) checkLargeCommand() {
 
 // checkSnapshot lets a member miss entries that the others compact, if the services of the run take snapshots.
 func (c *Cluster) checkSnapshot() {
-	leader, _ := c.newestLeader(c.Others())
+	leader, _ := c.NewestLeader(c.Others())
 	followers := slices.DeleteFunc(c.Members().Members(), func(i int) bool { return i == leader })
 	if c.defaultSnapshotEvery == 0 || len(followers) == 0 {
 		return
@@ -167,7 +167,7 @@ func (c *Cluster) checkSnapshot() {
 
 // checkElection splits the vote, and leaves the rest to a bare quorum with the former leader, whose log is the longest.
 func (c *Cluster) checkElection() {
-	leader, _ := c.newestLeader(c.Others())
+	leader, _ := c.NewestLeader(c.Others())
 	absent := c.chooseMinority(leader, c.Rand.IntN(c.Size()))
 	c.SplitVote()
 	c.commitWithout(absent)

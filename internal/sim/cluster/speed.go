@@ -50,7 +50,7 @@ func (c *Cluster) probeHandover() {
 	limit := max(min(c.FirstWait(), c.Scaled(minElectionTimeout))/2, c.Heartbeat()*3/2)
 	var took []time.Duration
 	for len(took) < tries {
-		leader, term := c.newestLeader(c.Others()) // among all replicas
+		leader, term := c.NewestLeader(c.Others()) // among all replicas
 		if leader < 0 || len(c.possibleConfigurations()) > 1 || !c.canSpare([]int{leader}) {
 			return
 		}

@@ -26,7 +26,7 @@ func (c *Cluster) SplitVote() (candidates []int) {
 	}
 
 	held := c.Hold(msg.From(c.Others(rivals...)...), msg.VoteRequests, msg.Replies.To(rivals...))
-	if leader, _ := c.newestLeader(c.Others()); leader >= 0 {
+	if leader, _ := c.NewestLeader(c.Others()); leader >= 0 {
 		c.Start(leader) // Its log is now longer than those of the candidates.
 	}
 	if c.Features().PreVote {

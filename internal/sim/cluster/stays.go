@@ -76,7 +76,7 @@ func (c *Cluster) beginControlExperiment() (leader, term int) {
 // for a timeout. A Raft may rotate its leadership by such transfers, because clients lose nothing by it.
 func (c *Cluster) hasHandedOver(term int) bool {
 	return c.Features().LeaderTransfer && c.Until(c.Heartbeat(), func() bool {
-		successor, newest := c.newestLeader(c.AllConnected())
+		successor, newest := c.NewestLeader(c.AllConnected())
 		if newest <= term {
 			return false
 		}
