@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/sim/clients"
+	"github.com/raftcheck/raftcheck/internal/sim/cluster"
 	"github.com/raftcheck/raftcheck/internal/sim/disk"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -20,6 +21,8 @@ type Programs interface {
 	Probe(guarantees []sim.Guarantee)
 	// Corrupt corrupts a file of a server, and checks that the server does not serve wrong data.
 	Corrupt(server int, kind disk.CorruptionKind)
+	// Basic returns the cluster for a [Scenario.Basic]. The program must be a library with a status.
+	Basic() cluster.Basic
 }
 
 // ProgramServers observes the servers of a program, and changes their versions and the membership.

@@ -10,12 +10,14 @@
 package programtest
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/base/project"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
+	"github.com/raftcheck/raftcheck/internal/linux/library"
 	"github.com/raftcheck/raftcheck/internal/linux/machine"
 	"github.com/raftcheck/raftcheck/internal/linux/programbuild"
 	"github.com/raftcheck/raftcheck/internal/linux/programs"
@@ -23,6 +25,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/run/gotest"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/scenario/catalog"
+	"github.com/raftcheck/raftcheck/raftiface/libraryiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
 
@@ -38,12 +41,36 @@ func Run(t *testing.T, p programiface.Program) {
 	test := gotest.Test{
 		System:    build(t, p, testing.CoverMode() != ""),
 		Functions: func(string) []any { return functionsOf(p) },
-		Adjust: func(plan *driver.Plan) {
-			plan.DeterminismAdvice = "" // A program has its own deterministic runtime, and needs no raftcheck exact.
-			plan.LiveLogs = true
-		},
+		Adjust:    adjustPlan,
 	}
 	test.RunSuites(t, catalog.Program(p))
+}
+
+// RunLibrary tests a Raft library with its own transport and storage, which replicates raftcheck's state machine. It
+// runs the scenarios of [Run], and those of the suites election, agreement, persistence and unreliable that need no
+// access to the log. It needs Linux, and skips the test elsewhere. See docs/whole-libraries.md.
+func RunLibrary(t *testing.T, l libraryiface.Library) {
+	t.Helper()
+	if err := errors.Join(l.Validate(), library.Program(l, library.FullOffer).Validate()); err != nil {
+		t.Fatal(err)
+	}
+
+	setup, offer := programbuild.BuildLibrary(t, l, testing.CoverMode() != "")
+	suites := catalog.Library(setup.Program, offer.Status)
+	if l.Sizes == nil { // Random scenarios keep the default sizes of a program, which cost less.
+		setup.Sizes = []int{1, 2, 3, 4, 5, 6, 7}
+	}
+	test := gotest.Test{
+		System:    programs.System(setup),
+		Functions: func(string) []any { return []any{l.Start, l.Decode} },
+		Adjust:    adjustPlan,
+	}
+	test.RunSuites(t, suites...)
+}
+
+func adjustPlan(plan *driver.Plan) {
+	plan.DeterminismAdvice = "" // A program has its own deterministic runtime, and needs no raftcheck exact.
+	plan.LiveLogs = true
 }
 
 // ExpectFailure checks that raftcheck finds a bug in a program, such as a published bug in an old release, or one that

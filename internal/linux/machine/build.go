@@ -33,6 +33,9 @@ type Binaries struct {
 	Cover bool
 }
 
+// TestMain, as [programiface.Program.Main], stands for the tests of the current directory.
+const TestMain = "the servers in this test"
+
 // Instrumentation says what to compile into [programiface.Program.Main].
 type Instrumentation struct {
 	Race  bool
@@ -188,10 +191,14 @@ func (c compiler) server(main, output string) error {
 	dir := "."
 	target := main
 	flags := tagFlags()
+	verb := []string{"build"}
 
 	info, err := os.Stat(main)
 	importPath, _, hasVersion := strings.Cut(main, "@")
 	switch {
+	case main == TestMain:
+		target = "."
+		verb = []string{"test", "-c", "-vet=off"}
 	case err == nil && info.IsDir():
 		dir = main
 		target = "."
@@ -207,18 +214,21 @@ func (c compiler) server(main, output string) error {
 		}
 	}
 
-	if err := c.watchSources(dir, target, flags); err != nil {
+	listFlags := slices.Clone(flags)
+	if main == TestMain { // go test watches its own sources.
+		listFlags = append(listFlags, "-test")
+	} else if err := c.watchSources(dir, target, flags); err != nil {
 		if target == main && target != "." { // go mod tidy removes what only the main package of a dependency needs.
 			return fmt.Errorf("%w\nIf Main is a package of another module, first run: go get -tool %s", err, main)
 		}
 		return err
 	}
-	if err := c.listSources(dir, target, flags); err != nil {
+	if err := c.listSources(dir, target, listFlags); err != nil {
 		return err
 	}
 	flags = append(flags, buildFlags(debugger.Requested() != nil)...)
 	debugFlags := debugger.Requested().BuildFlags(func() []string {
-		packages, _ := c.ownPackages(dir, target, flags) // The build reports the errors.
+		packages, _ := c.ownPackages(dir, target, listFlags) // The build reports the errors.
 		return packages
 	})
 	flags = append(flags, debugFlags...)
@@ -226,13 +236,13 @@ func (c compiler) server(main, output string) error {
 		flags = append(flags, "-race")
 	}
 	if c.cover {
-		cover, err := c.coverFlags(dir, target, flags)
+		cover, err := c.coverFlags(dir, target, listFlags)
 		if err != nil {
 			return err
 		}
 		flags = append(flags, cover...)
 	}
-	_, err = c.run(dir, slices.Concat([]string{"build", "-o", output}, flags, []string{target})...)
+	_, err = c.run(dir, slices.Concat(verb, []string{"-o", output}, flags, []string{target})...)
 	return err
 }
 

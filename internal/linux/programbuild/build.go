@@ -48,10 +48,16 @@ func nextCall(t *testing.T) string {
 // returns a setup without binaries.
 func Build(t *testing.T, p programiface.Program, with machine.Instrumentation) programs.Setup {
 	t.Helper()
+	return build(t, p, with, func() { workload.ServeClients(p, protocol.Control) })
+}
+
+// build is Build with the main function of the test's copies.
+func build(t *testing.T, p programiface.Program, with machine.Instrumentation, serve func()) programs.Setup {
+	t.Helper()
 	call := nextCall(t)
 	if gotest.IsClientProcess() {
 		if os.Getenv(callVar) == call {
-			workload.ServeClients(p, protocol.Control)
+			serve()
 		}
 		return programs.Setup{Program: p}
 	}

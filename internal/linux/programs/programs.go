@@ -9,10 +9,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/check/rules"
 	"github.com/raftcheck/raftcheck/internal/linux/programs/faults"
 	"github.com/raftcheck/raftcheck/internal/linux/programs/probe"
+	"github.com/raftcheck/raftcheck/internal/linux/programs/replicas"
 	"github.com/raftcheck/raftcheck/internal/linux/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/linux/programs/validate"
 	"github.com/raftcheck/raftcheck/internal/linux/programs/workload"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	raftcluster "github.com/raftcheck/raftcheck/internal/sim/cluster"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -27,6 +29,7 @@ type Programs struct {
 	*faults.Injector
 	*probe.Prober
 	validator *validate.Validator
+	replicas  *replicas.Replicas // nil unless the program is a library
 }
 
 // Members selects the cluster's method over the simulator's method of the same name.
@@ -34,6 +37,9 @@ func (p *Programs) Members() raftiface.Membership { return p.Cluster.Members() }
 
 // Shutdown selects the injector's method, which sends SIGTERM, over the simulator's method of the same name.
 func (p *Programs) Shutdown(server int) { p.Injector.Shutdown(server) }
+
+// Basic implements [scenario.Programs].
+func (p *Programs) Basic() raftcluster.Basic { return p.replicas.Basic(p.Workload, p.Prober) }
 
 // connect creates the parts of a run, and connects them to each other and to the simulator.
 func connect(config sim.Config, cluster servers.Config) *Programs {
@@ -72,6 +78,10 @@ func connect(config sim.Config, cluster servers.Config) *Programs {
 	cluster.OnProcessEnd = func() { p.Workload.Keys.RetireAll() }
 
 	p.Cluster = servers.NewCluster(p.Sim, cluster)
+	if cluster.Program.IsLibrary() {
+		p.replicas = replicas.New(p.Sim, p.Cluster)
+		p.Cluster.Attach = p.replicas.Attach
+	}
 	p.Workload = workload.New(p.Sim, p.Cluster)
 	p.Operator = servers.NewOperator(p.Cluster, p.Workload.Pool, p.Workload.NewOperatorClient)
 	p.Injector = faults.NewInjector(p.Sim, p.Cluster)
@@ -102,6 +112,9 @@ func (p *Programs) begin() {
 		lastStart = p.Sim.Now()
 
 		if server == founders-1 {
+			if p.replicas != nil {
+				p.replicas.AwaitStart(p.Cluster.MemberIDs())
+			}
 			p.Prober.AwaitSetUp()
 		}
 		if joins {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/record"
+	"github.com/raftcheck/raftcheck/internal/linux/library"
 	"github.com/raftcheck/raftcheck/internal/linux/machine"
 	"github.com/raftcheck/raftcheck/internal/linux/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -20,6 +21,9 @@ type Setup = servers.Setup
 
 // System returns the system under test for [scenario.Scenario.Program].
 func System(setup Setup) scenario.System { return system{setup} }
+
+// OfferOf returns the optional functions that the replicas of a library's run have.
+func OfferOf(run scenario.Programs) library.Offer { return run.(*Programs).replicas.Offer() }
 
 type system struct{ Setup }
 

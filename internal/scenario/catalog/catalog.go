@@ -8,6 +8,8 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/scenario/schedule"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 	"github.com/raftcheck/raftcheck/raftiface/serviceiface"
 	"github.com/raftcheck/raftcheck/suites/agreement"
@@ -64,6 +66,32 @@ func Program(p programiface.Program) scenario.Suite {
 		Pinned:    schedule.Program.Scheduled,
 		Scenarios: schedule.ForProgram(p),
 	}
+}
+
+// Library returns the suites for a library with its own transport and storage, whose servers are a program.
+func Library(p programiface.Program, hasStatus bool) (all []scenario.Suite) {
+	for _, suite := range []scenario.Suite{election.Suite, agreement.Suite, persistence.Suite, unreliable.Suite} {
+		suite.Scenarios = slices.Clone(suite.Scenarios)
+		for i, sc := range suite.Scenarios {
+			suite.Scenarios[i] = forLibrary(sc, hasStatus)
+		}
+		all = append(all, suite)
+	}
+	return append(all, Program(p))
+}
+
+func forLibrary(sc scenario.Scenario, hasStatus bool) scenario.Scenario {
+	sc.Needs = raftiface.Features{}
+	sc.SnapshotEvery = 0
+	sc.Volatile = false // The final checks of a program may restart its servers.
+	sc.Program = func(_ *sim.Sim, c scenario.Programs) { sc.Basic(c.Basic()) }
+	switch {
+	case sc.Basic == nil:
+		sc.Missing = "an adapter with Make"
+	case !hasStatus:
+		sc.Missing = "Replica.Status"
+	}
+	return sc
 }
 
 // Choose returns the named suites for a Raft, or all of them if there are no names.

@@ -32,6 +32,9 @@ func (cl *Client) doRandomOperation(keys *Keys) {
 	behavior := &cl.pool.behavior
 	pause := cl.Between(behavior.ShortestPause, behavior.LongestPause)
 	mix := defaultMix
+	if cl.ReadsOnly {
+		mix = Reads
+	}
 	if cl.lastFailed && behavior.ErrorPause > 0 {
 		pause += behavior.ErrorPause
 		mix = Reads
@@ -46,7 +49,7 @@ func (cl *Client) doRandomOperation(keys *Keys) {
 	}
 	cl.Do(input)
 
-	if !cl.pool.IsStopped() && keys.isInUse(input.Key) {
+	if !cl.ReadsOnly && !cl.pool.IsStopped() && keys.isInUse(input.Key) {
 		cl.followUp(input.Key)
 	}
 }

@@ -50,6 +50,8 @@ type Client struct {
 	Port Port
 	// Replace, if not nil, may choose another operation for one that the client wants to execute.
 	Replace func(checker.Input) (other checker.Input, isReplaced bool)
+	// ReadsOnly keeps a busy client from writing, so that no stuck write delays its reads.
+	ReadsOnly bool
 	*Workload
 
 	pool       *Pool

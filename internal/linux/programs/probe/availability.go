@@ -85,7 +85,7 @@ func (p *Prober) AwaitMembershipChanges() {
 		}
 		advanced := p.sim.Until(p.timeout(), func() bool { return p.operator.PendingChanges() < pending })
 		if !advanced {
-			p.failLiveness("%s kept failing for %v after the faults stopped", p.operator.Activity(), p.timeout())
+			p.FailLiveness("%s kept failing for %v after the faults stopped", p.operator.Activity(), p.timeout())
 		}
 	}
 }
@@ -97,7 +97,7 @@ func (p *Prober) awaitRecovery(client *workload.Client) (writable int) {
 	p.workload.RecordHealing()
 	accepted, unmet := p.awaitWrites(client, p.cluster.IntactIDs())
 	if unmet != "" {
-		p.failLiveness("no server %s within %v after the faults stopped", unmet, p.timeout())
+		p.FailLiveness("no server %s within %v after the faults stopped", unmet, p.timeout())
 	}
 
 	for _, i := range p.cluster.IntactIDs() {
@@ -109,7 +109,7 @@ func (p *Prober) awaitRecovery(client *workload.Client) (writable int) {
 
 		answered := client.Retry(p.timeout(), func() bool { return client.GetProbeKey(i) })
 		if !answered {
-			p.failLiveness("server %d did not answer %s within %v after the faults stopped",
+			p.FailLiveness("server %d did not answer %s within %v after the faults stopped",
 				i, client.DescribeRead(workload.ProbeKey), p.timeout())
 		}
 	}
@@ -254,7 +254,7 @@ func (p *Prober) requireMajority(
 
 // failMajority fails the run because a majority does not work on its own. unmet is as for awaitWrites.
 func (p *Prober) failMajority(majority, minority []int, unmet string) {
-	p.failLiveness("none of the servers %v %s within %v while servers %v were unavailable. They are a majority, "+
+	p.FailLiveness("none of the servers %v %s within %v while servers %v were unavailable. They are a majority, "+
 		"and there was no other fault", majority, unmet, p.timeout(), minority)
 }
 

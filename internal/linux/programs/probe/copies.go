@@ -71,7 +71,7 @@ func (p *Prober) failUnansweredRead(server int, key string) {
 	if server == clients.AnyServer {
 		who = "no server has"
 	}
-	p.failLiveness("%s answered a read of key %s within %v after the faults stopped", who, key, p.timeout())
+	p.FailLiveness("%s answered a read of key %s within %v after the faults stopped", who, key, p.timeout())
 }
 
 // compareCopies checks Equal Copies for keys that the client has just read.
@@ -118,7 +118,7 @@ func (p *Prober) compareCopy(client *workload.Client, server int, key string) (s
 	case !wasReread:
 		p.failUnansweredRead(clients.AnyServer, key)
 	case local.Failed:
-		p.failLiveness("server %d did not answer %s of key %s within %v after the faults stopped",
+		p.FailLiveness("server %d did not answer %s of key %s within %v after the faults stopped",
 			server, p.cluster.Program.NameOf("GetLocal"), key, p.timeout())
 	default:
 		what := sim.Sprintf("the local copy on server %d has %q for key %s, but %s returns %q. One of them is "+

@@ -139,7 +139,7 @@ func (p *Prober) restartOthers(victim int) {
 	p.sim.Restart(others...)
 
 	if _, unmet := p.awaitWrites(p.corruption.client, others); unmet != "" {
-		p.failLiveness("none of the servers %v %s within %v of their restart, while server %d was down. "+
+		p.FailLiveness("none of the servers %v %s within %v of their restart, while server %d was down. "+
 			"They are a majority, and their files were not corrupted", others, unmet, p.timeout(), victim)
 	}
 	p.observed.Evidence.Outages++

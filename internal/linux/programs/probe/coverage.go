@@ -17,7 +17,7 @@ func (p *Prober) requireEachKindOfWrite(client *workload.Client) {
 	unproven, _ := p.workload.Pool.UnprovenWrites()
 	for _, op := range unproven {
 		if ok := client.Repeat(op.Input, p.timeout()); !ok {
-			p.failLiveness("every %s returned an error, even for %v after the faults stopped",
+			p.FailLiveness("every %s returned an error, even for %v after the faults stopped",
 				p.cluster.Program.NameOf(clients.FunctionOf(op.Input.Kind)), p.timeout())
 		}
 	}
@@ -29,7 +29,7 @@ func (p *Prober) requireModelOperation(client *workload.Client) {
 		return
 	}
 	if ok := client.Retry(p.timeout(), client.DoModelOperation); !ok {
-		p.failLiveness("every Do returned an error for %v after the faults stopped", p.timeout())
+		p.FailLiveness("every Do returned an error for %v after the faults stopped", p.timeout())
 	}
 }
 

@@ -41,7 +41,7 @@ func (p *Prober) AwaitSetUp() {
 		if reply.NotSent {
 			function = "Connect"
 		}
-		p.failLiveness("%s kept failing for %v after the servers started",
+		p.FailLiveness("%s kept failing for %v after the servers started",
 			p.cluster.Program.NameOf(function), p.timeout())
 	}
 }
@@ -56,7 +56,7 @@ func (p *Prober) AwaitJoin(client *workload.Client, server int) {
 			return ok
 		})
 		if !joined {
-			p.failLiveness("%s of server %d kept failing for %v", p.cluster.Program.NameOf("Join"), server, p.timeout())
+			p.FailLiveness("%s of server %d kept failing for %v", p.cluster.Program.NameOf("Join"), server, p.timeout())
 		}
 		if !hasJoin { // The server joins by itself, and nothing shows when, so wait for half the time of an election.
 			p.sim.Sleep(p.cluster.Election / 2)
@@ -95,7 +95,7 @@ func (p *Prober) awaitFirstWrite(client *workload.Client, when string) (began ti
 		p.sim.FailWith(f)
 	}
 	if !wasWritten {
-		p.failLiveness("no server accepted a write within %v %s", p.timeout(), when)
+		p.FailLiveness("no server accepted a write within %v %s", p.timeout(), when)
 	}
 	return began
 }

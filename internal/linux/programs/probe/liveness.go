@@ -12,8 +12,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
-// failLiveness fails the run because the cluster does not answer. It does not return.
-func (p *Prober) failLiveness(format string, args ...any) {
+// FailLiveness fails the run because the cluster does not answer. It does not return.
+func (p *Prober) FailLiveness(format string, args ...any) {
 	f := p.diagnoseLiveness(format, args...)
 	p.sim.FailWith(f)
 }

@@ -54,7 +54,7 @@ func (p *Prober) putMarker(writer *workload.Client) (marker checker.Input, ok bo
 }
 
 func (p *Prober) failUnacceptedMarker() {
-	p.failLiveness("no server accepted a write within %v after the faults stopped", p.timeout())
+	p.FailLiveness("no server accepted a write within %v after the faults stopped", p.timeout())
 }
 
 // watchUntilMarker watches the given servers in turn until one delivers the marker. It returns that server and the
@@ -87,7 +87,7 @@ func (p *Prober) watchUntilMarker(
 			p.sim.Fail(outcome.ContractProgram, fmt.Sprintf("%s delivered %v with the key %q. "+
 				"Want the key that was written", p.cluster.Program.NameOf("Connection.Watch"), marker, markerKeys[0]))
 		}
-		p.failLiveness("no watch on %s delivered %v within %v, although it was acknowledged and there was no fault",
+		p.FailLiveness("no watch on %s delivered %v within %v, although it was acknowledged and there was no fault",
 			name, marker, p.timeout())
 	}
 	return server, position
@@ -122,7 +122,7 @@ func (p *Prober) checkLiveWatch(watcher, writer *workload.Client, server int, fr
 	if !wasAccepted {
 		p.failUnacceptedMarker()
 	}
-	p.failLiveness("for %v, no watch from position %d on server %d delivered a write made while it was open, "+
+	p.FailLiveness("for %v, no watch from position %d on server %d delivered a write made while it was open, "+
 		"although there was no fault", p.timeout(), from, server)
 }
 

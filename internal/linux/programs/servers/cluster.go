@@ -38,6 +38,9 @@ func (s Setup) NameOf(field string) string {
 	return field
 }
 
+// IsLibrary reports whether the servers are copies of the test, which run a library. See package library.
+func (s Setup) IsLibrary() bool { return s.Main == machine.TestMain }
+
 // RunsUnderSupervisor reports whether the servers are ordinary executables that the supervisor traces: a Command, or a
 // Main with the race detector. Any other Main is built with a Go runtime that simulates its syscalls.
 func (s Setup) RunsUnderSupervisor() bool { return s.Command != "" || s.Binaries.Race }
@@ -53,6 +56,8 @@ type Config struct {
 	IdleTimeout time.Duration
 	// OnProcessEnd is called after a server has crashed or exited, and so may have lost data.
 	OnProcessEnd func()
+	// Attach, if not nil, completes the command of an instance, and returns the receiver of its control socket.
+	Attach func(*sim.Instance, programiface.Node, *machine.Command) (received func([]byte))
 }
 
 // A Cluster is the set of servers in one run.

@@ -25,6 +25,10 @@ func (c *Cluster) StartProcess(in *sim.Instance) (crashed, kill func()) {
 	s.instance.Store(in)
 	command := c.commandOf(in)
 	s.recordStart(command, c.sim.Now())
+	received := func([]byte) {}
+	if c.Attach != nil {
+		received = c.Attach(in, c.nodeOf(in), &command)
+	}
 
 	err := s.Machine.Start(c.sim.Network(), in.Net, command, machine.Events{
 		Printed: func(line string) {
@@ -38,7 +42,7 @@ func (c *Cluster) StartProcess(in *sim.Instance) (crashed, kill func()) {
 			s.countProgress(progress{syncs: 1})
 		},
 		Affected: s.notifyFaultEffect,
-		Received: func([]byte) {},
+		Received: received,
 		Exited: func(exit machine.Exit) {
 			c.sim.Guard(func() { c.handleExit(in, exit) })
 		},

@@ -60,6 +60,20 @@ func (w *Workload) StartBusyClients(n int) {
 		}
 		w.Pool.KeepBusy(cl.Client, w.Keys)
 	}
+	if n > 0 && w.cluster.Program.IsLibrary() {
+		w.startReaders()
+	}
+}
+
+// startReaders pins a client that only reads to each server.
+func (w *Workload) startReaders() {
+	for server := range w.sim.Size() {
+		cl := w.AddClient(w.cluster.Election / 10)
+		cl.ReadsOnly = true
+		cl.server = server
+		cl.isPinned = true
+		w.Pool.KeepBusy(cl.Client, w.Keys)
+	}
 }
 
 // PauseClients pauses the busy clients until the next probe, so that a long outage adds few operations to the history.

@@ -1,0 +1,61 @@
+package programbuild
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/machine/raftcheck/protocol"
+	"github.com/raftcheck/raftcheck/internal/linux/library"
+	"github.com/raftcheck/raftcheck/internal/linux/machine"
+	"github.com/raftcheck/raftcheck/internal/linux/programs"
+	"github.com/raftcheck/raftcheck/internal/linux/programs/workload"
+	"github.com/raftcheck/raftcheck/internal/run/gotest"
+	"github.com/raftcheck/raftcheck/internal/run/worker"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/raftiface/libraryiface"
+)
+
+// BuildLibrary is [Build] for a library, whose servers are further copies of the test. It also returns the optional
+// functions of the replicas.
+func BuildLibrary(t *testing.T, l libraryiface.Library, cover bool) (programs.Setup, library.Offer) {
+	t.Helper()
+	full := library.Program(l, library.FullOffer)
+	setup := build(t, full, machine.Instrumentation{Cover: cover}, func() {
+		if library.IsServer() {
+			library.Serve(l)
+		}
+		workload.ServeClients(full, protocol.Control)
+	})
+	if gotest.IsClientProcess() {
+		return setup, library.FullOffer
+	}
+
+	setup.Program = library.Program(l, library.Offer{})
+	offer := findOffer(t, setup)
+	setup.Program = library.Program(l, offer)
+	return setup, offer
+}
+
+// findOffer starts a cluster, because only Start tells which functions a replica has. If the cluster does not form,
+// the offer is empty, and the scenarios report why. Workers get the answer through their environment.
+func findOffer(t *testing.T, setup programs.Setup) (offer library.Offer) {
+	variable := fmt.Sprintf("RAFTCHECK_OFFER_%x", setup.ClientEnv[0]) // That names the call of BuildLibrary.
+	if worker.Assigned() != nil && json.Unmarshal([]byte(os.Getenv(variable)), &offer) == nil {
+		return offer
+	}
+
+	start := scenario.Scenario{
+		Name: "Start", Replicas: slices.Min(setup.Implementation().Sizes),
+		Program: func(_ *sim.Sim, run scenario.Programs) { offer = programs.OfferOf(run) },
+	}
+	worker.New(t, programs.System(setup), "programs", start).Execute(worker.Options{}, 1, false)
+	encoded, _ := json.Marshal(offer)
+	if err := os.Setenv(variable, string(encoded)); err != nil {
+		t.Fatal(err)
+	}
+	return offer
+}

@@ -1,0 +1,151 @@
+package programbuild
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/check/outcome"
+	"github.com/raftcheck/raftcheck/internal/check/record"
+	"github.com/raftcheck/raftcheck/internal/linux/library"
+	"github.com/raftcheck/raftcheck/internal/linux/programs"
+	"github.com/raftcheck/raftcheck/internal/run/worker"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/selftest/testenv"
+	"github.com/raftcheck/raftcheck/raftiface"
+	"github.com/raftcheck/raftcheck/raftiface/libraryiface"
+	"github.com/raftcheck/raftcheck/raftiface/programiface"
+)
+
+// A journal is a library for one node. Its file has a line for each command, and one for each snapshot.
+type journal struct {
+	libraryiface.Node
+	bug string
+
+	mu       sync.Mutex
+	file     *os.File
+	previous []byte // the result of the previous command
+}
+
+const snapshotLine = "snapshot "
+
+func startJournal(n libraryiface.Node) (libraryiface.Replica, error) {
+	j := &journal{Node: n, bug: os.Getenv("BUG")}
+	replica := libraryiface.Replica{Propose: j.propose, Status: func() (uint64, bool) { return 1, true }}
+	switch j.bug {
+	case "no Propose":
+		replica.Propose = nil
+	case "only Add":
+		replica.Add = func(context.Context, libraryiface.Peer) error { return nil }
+	case "fails":
+		return replica, errors.New("no such option")
+	case "hangs":
+		time.Sleep(time.Hour)
+	case "applies its own entry":
+		n.Machine.Apply([]byte("configuration"))
+	}
+	return replica, j.open()
+}
+
+func (j *journal) open() (err error) {
+	j.file, err = os.OpenFile(j.Dir+"/log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o666)
+	dir, dirErr := os.Open(j.Dir)
+	content, readErr := os.ReadFile(j.Dir + "/log")
+	if err := errors.Join(err, dirErr, readErr, dir.Sync(), j.file.Sync()); err != nil {
+		return err
+	}
+
+	for line := range strings.Lines(string(content)) {
+		text, isSnapshot := strings.CutPrefix(strings.TrimSpace(line), snapshotLine)
+		data, _ := hex.DecodeString(text)
+		if !isSnapshot {
+			j.Machine.Apply(data)
+		} else if err := j.Machine.Restore(bytes.NewReader(data)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *journal) propose(_ context.Context, command []byte) ([]byte, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	line := hex.EncodeToString(command) + "\n"
+	if j.bug == "snapshot of another index" {
+		result := j.Machine.Apply(command)
+		return result, j.append(snapshotLine + hex.EncodeToString(j.Machine.Snapshot()) + "\n" + line)
+	}
+	if err := j.append(line); err != nil {
+		return nil, err
+	}
+
+	previous := j.previous
+	j.previous = j.Machine.Apply(command)
+	if j.bug == "previous result" && previous != nil {
+		return previous, nil
+	}
+	if raftiface.Choose(j.Chooser, "ReturnsResults", false) {
+		return j.previous, nil
+	}
+	return nil, nil
+}
+
+func (j *journal) append(text string) error {
+	if _, err := j.file.WriteString(text); err != nil || j.bug == "no fsync" {
+		return err
+	}
+	return j.file.Sync()
+}
+
+func TestLibrary(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
+	setup, offer := BuildLibrary(t, libraryiface.Library{Name: "journal", Start: startJournal, Sizes: []int{1}}, false)
+	require.Equal(t, library.Offer{Status: true}, offer)
+
+	run := func(bug string, steps func(*programs.Programs)) *record.Result {
+		setup.Env = func(programiface.Node) []string { return []string{"BUG=" + bug} }
+		sc := scenario.Scenario{Name: "Test", Replicas: 1, Program: asScenario(steps)}
+		return worker.New(t, programs.System(setup), "programs", sc).Execute(worker.Options{}, 1, false).Result
+	}
+	commitAndReboot := func(p *programs.Programs) {
+		c := p.Basic()
+		for want := range 5 {
+			require.Equal(t, want+1, c.Commit(1))
+			c.Reboot(c.CheckOneLeader())
+		}
+	}
+
+	correct := run("", commitAndReboot)
+	require.Nil(t, correct.Failure)
+	require.Equal(t, map[string]string{"ReturnsResults": "false"}, correct.Choices)
+	require.Equal(t, correct.Trace.Hash(), run("", commitAndReboot).Trace.Hash())
+
+	for _, test := range []struct {
+		bug      string
+		property outcome.Property
+		says     string
+	}{
+		{"no Propose", outcome.ContractProgram, "without Propose"},
+		{"only Add", outcome.ContractProgram, "Want both or none"},
+		{"fails", outcome.ContractProgram, "no such option"},
+		{"hangs", outcome.ContractProgram, "Start did not return"},
+		{"applies its own entry", outcome.ContractProgram, `Propose was never given.*"configuration"`},
+		{"previous result", outcome.ContractProgram, "Want what Apply returned"},
+		{"no fsync", outcome.StateMachineSafety, `as its command \d+, but server 0 applied`},
+		{"snapshot of another index", outcome.SnapshotContent, "its state already has it"},
+	} {
+		requireFailure(t, run(test.bug, commitAndReboot), test.property, test.says)
+	}
+
+	// One node is a quorum, so this check must fail.
+	needsNoQuorum := run("", func(p *programs.Programs) { p.Basic().CheckNoCommit(0) })
+	requireFailure(t, needsNoQuorum, outcome.CommitQuorum, "could not reach a quorum")
+}

@@ -1,0 +1,202 @@
+package replicas
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/check/outcome"
+	"github.com/raftcheck/raftcheck/internal/linux/library"
+	"github.com/raftcheck/raftcheck/internal/linux/programs/probe"
+	"github.com/raftcheck/raftcheck/internal/linux/programs/workload"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/internal/sim/clients"
+	"github.com/raftcheck/raftcheck/internal/sim/cluster"
+	"github.com/raftcheck/raftcheck/labrpc"
+)
+
+// basic implements [cluster.Replicas] on the scenario's goroutine. Its indexes count the scenario's own commands.
+type basic struct {
+	*Replicas
+	*cluster.Leaders
+	workload *workload.Workload
+	prober   *probe.Prober
+}
+
+// Basic returns the cluster for a scenario that was written for a Raft. The replicas must have a Status.
+func (r *Replicas) Basic(w *workload.Workload, p *probe.Prober) cluster.Basic {
+	b := &basic{Replicas: r, workload: w, prober: p}
+	// TCP and the library's own dialing back off during an outage, which no declared timing covers.
+	b.Leaders = cluster.NewLeaders(r.sim, b.state, r.cluster.LivenessTimeout())
+	return cluster.Basic{Sim: r.sim, Replicas: b}
+}
+
+// state asks a server for its status. ok is false if it is down, paused or still starting.
+func (b *basic) state(server int) (term int, isLeader, ok bool) {
+	const scenarioCaller = 0
+	if !b.sim.IsUp(server) {
+		return 0, false, false
+	}
+	b.sim.Step()
+	answer := make(chan library.Status, 1)
+	b.mu.Lock()
+	b.statuses[server] = answer
+	b.mu.Unlock()
+
+	b.order(server, library.Order{AskStatus: true})
+	status, ok := sim.Receive(b.sim, scenarioCaller, answer, workload.IsLeaderTimeout)
+	b.sim.Step()
+	return int(status.Term), status.IsLeader, ok
+}
+
+func (b *basic) Term(server int) int {
+	term, _, _ := b.state(server)
+	return term
+}
+
+func (b *basic) IsLeader(server int) bool {
+	_, isLeader, _ := b.state(server)
+	return isLeader
+}
+
+func (b *basic) StartClients(n, keys int) { b.workload.Pool.Start(n, clients.NewKeys("c", keys, 0)) }
+
+func (b *basic) StopClients() {
+	wait := b.workload.Pool.Stop()
+	wait()
+	b.sim.StopIfFailed()
+}
+
+// Start counts a command as accepted if its server claims to lead, because Propose does not return so early.
+func (b *basic) Start(server int) (p cluster.Proposal, ok bool) {
+	proposals := b.StartMany(server, 1)
+	if len(proposals) == 0 {
+		return p, false
+	}
+	return proposals[0], true
+}
+
+func (b *basic) StartMany(server, n int) (accepted []cluster.Proposal) {
+	term, isLeader, _ := b.state(server)
+	if !isLeader {
+		return nil
+	}
+	for range n {
+		id := b.newProposal()
+		b.order(server, library.Order{Propose: id})
+		accepted = append(accepted, cluster.Proposal{Replica: server, Term: term, Value: id})
+	}
+	b.sim.Step()
+	return accepted
+}
+
+func (b *basic) newProposal() (id string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	id = fmt.Sprint("v", len(b.proposals)+1)
+	b.proposals = append(b.proposals, id)
+	return id
+}
+
+// appliers returns the number of running servers whose state has a command.
+func (b *basic) appliers(p cluster.Proposal) (n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	position := b.sequence.PositionOf(p.Value)
+	for server := range b.sim.Size() {
+		if position > 0 && b.sim.IsUp(server) && b.sequence.Applied(server) >= position {
+			n++
+		}
+	}
+	return n
+}
+
+// fate says whether any server has ever applied a command, and whether its Propose has failed.
+func (b *basic) fate(p cluster.Proposal) (isApplied, isRejected bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.sequence.PositionOf(p.Value) > 0, b.rejected[p.Value]
+}
+
+// countUpTo returns how many of the scenario's commands the sequence has up to a position. The caller holds b.mu.
+func (b *basic) countUpTo(position int) (n int) {
+	for _, id := range b.proposals {
+		if at := b.sequence.PositionOf(id); at > 0 && at <= position {
+			n++
+		}
+	}
+	return n
+}
+
+func (b *basic) Applied(server int) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.countUpTo(b.sequence.Applied(server))
+}
+
+func (b *basic) indexOf(p cluster.Proposal) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.countUpTo(b.sequence.PositionOf(p.Value))
+}
+
+func (b *basic) WaitApplied(p cluster.Proposal, n int, within time.Duration) bool {
+	return b.sim.Until(within, func() bool { return b.appliers(p) >= n })
+}
+
+func (b *basic) Commit(n int) (index int) { return b.CommitWithin(0, n) }
+
+// CommitWithin fails only on a reliable network. A transport's timeouts may be too short for TCP's retransmissions.
+func (b *basic) CommitWithin(timeout time.Duration, n int) int {
+	timeout = b.sim.AfterOutage(timeout + b.cluster.LivenessTimeout())
+	if index := b.tryCommit(timeout, n); index > 0 {
+		return index
+	}
+	b.sim.SetNetwork(labrpc.Reliable)
+	if b.tryCommit(timeout, n) == 0 {
+		b.prober.FailLiveness("no command was applied by %d of the connected servers %v within %v",
+			n, b.sim.AllConnected(), 2*timeout)
+	}
+	b.sim.Require(false, "a command took more than %v, and the network had to become reliable", timeout)
+	return 0
+}
+
+// tryCommit proposes commands until n servers have applied one, and returns its index. It returns 0 after the timeout.
+// A new command follows each timeout of Propose, because a follower may only learn of a commit with the next one.
+func (b *basic) tryCommit(timeout time.Duration, n int) (index int) {
+	var attempts []cluster.Proposal
+	isDone := func(p cluster.Proposal) bool { return b.appliers(p) >= n }
+	for end := b.sim.Now() + timeout; b.sim.Now() < end; b.sim.Sleep(b.sim.Heartbeat() / 2) {
+		leader, _ := b.NewestLeader(b.sim.AllConnected())
+		if leader < 0 {
+			continue
+		}
+		p, ok := b.Start(leader)
+		if !ok {
+			continue
+		}
+		attempts = append(attempts, p)
+		b.sim.Until(library.ProposeTimeout, func() bool {
+			_, isRejected := b.fate(p)
+			return isRejected || slices.ContainsFunc(attempts, isDone)
+		})
+		if i := slices.IndexFunc(attempts, isDone); i >= 0 {
+			return b.indexOf(attempts[i])
+		}
+	}
+	return 0
+}
+
+func (b *basic) CheckNotApplied(p cluster.Proposal, within time.Duration) {
+	wasApplied := b.sim.Until(within, func() bool {
+		isApplied, _ := b.fate(p)
+		return isApplied
+	})
+	if wasApplied {
+		b.sim.Fail(outcome.CommitQuorum, fmt.Sprintf("the command %s, which server %d got as the leader of term %d, "+
+			"was applied, but that server could not reach a quorum", p.Value, p.Replica, p.Term))
+	}
+}
+
+// CheckNoForeign has nothing left to do, because the state machine reports a foreign command at once.
+func (b *basic) CheckNoForeign() { b.sim.StopIfFailed() }
