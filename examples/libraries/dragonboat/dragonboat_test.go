@@ -1,0 +1,71 @@
+package dragonboat
+
+import (
+	"context"
+	"io"
+	"testing"
+
+	"github.com/lni/dragonboat/v3"
+	"github.com/lni/dragonboat/v3/config"
+	"github.com/lni/dragonboat/v3/statemachine"
+
+	"github.com/raftcheck/raftcheck/raftiface/libraryiface"
+	"github.com/raftcheck/raftcheck/suites/programtest"
+)
+
+const shard = 1
+
+func TestDragonboat(t *testing.T) {
+	programtest.RunLibrary(t, libraryiface.Library{Name: "dragonboat", Start: start, Options: options})
+}
+
+func start(n libraryiface.Node) (libraryiface.Replica, error) {
+	expert := config.ExpertConfig{LogDB: config.GetTinyMemLogDBConfig()}
+	expert.LogDB.Shards = 1
+	expert.Engine = config.EngineConfig{
+		ExecShards: 1, CommitShards: 1, ApplyShards: 1, SnapshotShards: 1, CloseShards: 1,
+	}
+	host, err := dragonboat.NewNodeHost(config.NodeHostConfig{
+		NodeHostDir: n.Dir + "/data", RaftAddress: n.Address, RTTMillisecond: 50, Expert: expert,
+	})
+	if err != nil {
+		return libraryiface.Replica{}, err
+	}
+	founders := map[uint64]string{}
+	for _, p := range n.Founders {
+		founders[p.ID] = p.Address
+	}
+	create := func(_, _ uint64) statemachine.IStateMachine { return machine{n.Machine} }
+	err = host.StartCluster(founders, len(founders) == 0, create, config.Config{
+		ClusterID: shard, NodeID: n.ID, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
+		SnapshotEntries: 50, CompactionOverhead: 10,
+	})
+	return libraryiface.Replica{
+		Propose: func(ctx context.Context, command []byte) ([]byte, error) {
+			result, err := host.SyncPropose(ctx, host.GetNoOPSession(shard), command)
+			return result.Data, err
+		},
+		Read: func(ctx context.Context) error {
+			_, err := host.SyncRead(ctx, shard, nil)
+			return err
+		},
+	}, err
+}
+
+type machine struct{ libraryiface.StateMachine }
+
+func (m machine) Update(command []byte) (statemachine.Result, error) {
+	return statemachine.Result{Data: m.Apply(command)}, nil
+}
+
+func (m machine) SaveSnapshot(w io.Writer, _ statemachine.ISnapshotFileCollection, _ <-chan struct{}) error {
+	_, err := w.Write(m.Snapshot())
+	return err
+}
+
+func (m machine) RecoverFromSnapshot(r io.Reader, _ []statemachine.SnapshotFile, _ <-chan struct{}) error {
+	return m.Restore(r)
+}
+
+func (machine) Lookup(any) (any, error) { return nil, nil }
+func (machine) Close() error            { return nil }
