@@ -75,11 +75,10 @@ func buggy(t *testing.T) (dir string) {
 		"reply.Success = true",
 		"if has(\"log.Fatal\") {\n\t\tlog.Fatalf(\"no success, term %d\", args.Term)\n\t}\n\treply.Success = true",
 		"	for i := range r.peers {\n\t\tif i != r.me {\n\t\t\tgo r.askVote(i, args)",
-		"	var turn sync.Mutex\n	for i := range r.peers {\n\t\tif i != r.me {\n"+
-			"\t\t\tgo r.askInTurn(&turn, i, args)",
-		"func maxInt", "func (r *Raft) askInTurn(turn *sync.Mutex, peer int, args VoteArgs) {\n"+
-			"\tif has(\"serial votes\") {\n\t\tturn.Lock()\n\t\tdefer turn.Unlock()\n\t}\n"+
-			"\tr.askVote(peer, args)\n}\n\nfunc maxInt",
+		"	if has(\"serial votes\") {\n\t\tgo r.askInTurn(args)\n\t}\n	for i := range r.peers {\n"+
+			"\t\tif i != r.me && !has(\"serial votes\") {\n\t\t\tgo r.askVote(i, args)",
+		"func maxInt", "func (r *Raft) askInTurn(args VoteArgs) {\n\tfor i := range r.peers {\n"+
+			"\t\tif i != r.me {\n\t\t\tr.askVote(i, args)\n\t\t}\n\t}\n}\n\nfunc maxInt",
 		"r.votes <= len(r.peers)/2", `r.votes <= len(r.peers)/2 || has("never elects")`,
 		"go r.applyLoop()\n\treturn r\n", "go r.applyLoop()\n\tif has(\"nil\") {\n\t\treturn nil\n\t}\n\treturn r\n",
 		"		r.timer.Reset(heartbeat)\n\t\treturn",
