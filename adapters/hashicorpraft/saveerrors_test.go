@@ -34,7 +34,7 @@ var failedAppends = scenario.Scenario{Name: "FailedAppends", Replicas: 3, Run: f
 func TestSurvivesFailedSaves(t *testing.T) {
 	run, _ := gotest.RunSeed(t, hashicorpraft.Implementation(), "none", failedAppends, 1)
 	require.Nil(t, run.Failure)
-	require.Equal(t, 2, run.Faults)
+	require.Equal(t, 2+2, run.Faults, "two failed saves, and the split vote and the partition at the end of a run")
 }
 
 func TestIgnoredSaveErrorIsCaught(t *testing.T) {

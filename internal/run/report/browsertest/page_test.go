@@ -235,7 +235,8 @@ func TestStates(t *testing.T) {
 		want := f.Status[i]
 		require.Equal(t, want.Leader, row[1] == "leader", row)
 		require.Equal(t, []string{fmt.Sprint(want.Term), fmt.Sprint(applied[i])}, []string{row[2], row[6]}, row)
-		require.Equal(t, fmt.Sprintf("1: T1, 2–%d: T2", slices.Max(applied)), row[4])
+		// The run ends with an election, whose winner appends the last entries.
+		require.Equal(t, fmt.Sprintf("1: T1, 2–21: T2, 22–%d: T%d", slices.Max(applied), want.Term), row[4])
 	}
 }
 
