@@ -27,7 +27,8 @@ type datagram struct {
 	stream   *Stream       // or nil
 	tries    uint64        // how often the stream has sent it again
 	leavesAt time.Duration // when the last byte of a large message leaves; 0 until that is known
-	isEarly  bool          // it has arrived before earlier messages of its stream
+	waitsAt  *Node         // where it waits for earlier messages of its stream, or for the end of a hold; or nil
+	isHeld   bool          // see [Stream.Hold]
 }
 
 func (d *datagram) isReply() bool { return d.info.Request != nil }

@@ -26,6 +26,7 @@ type Stream struct {
 	retryIn time.Duration
 	closed  bool
 	silent  bool // see Silence
+	holds   int  // the number of holds that have not been released
 }
 
 // Transmit sends a packet to a replica, like UDP. The network does not look at its content, and sets the ID of m. It
@@ -65,6 +66,7 @@ func (s *Stream) Send(m *trace.Message, arrive func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	d := &datagram{sender: s.node, from: s.node.replica, to: s.to, info: m, arrive: arrive, stream: s}
+	d.isHeld = s.holds > 0
 	s.queue = append(s.queue, d)
 	if d.needsQueue() { // at once, so that the parts of a write leave in their order
 		n.links[d.from][d.to].enqueueLocked(n.Now(), d)
@@ -86,6 +88,31 @@ func (s *Stream) Silence() {
 	defer s.node.net.mu.Unlock()
 	s.silent = true
 	s.closed = true
+}
+
+// Hold makes the messages that are sent from now on wait at the end of the link. They are delivered in order when all
+// holds have been released. Call release once.
+func (s *Stream) Hold() (release func()) {
+	s.node.net.mu.Lock()
+	defer s.node.net.mu.Unlock()
+	s.holds++
+	return s.release
+}
+
+func (s *Stream) release() {
+	s.node.net.mu.Lock()
+	defer s.node.net.mu.Unlock()
+	s.holds--
+	if s.holds > 0 || len(s.queue) == 0 {
+		return
+	}
+	wasBlocked := s.queue[0].isHeld
+	for _, d := range s.queue {
+		d.isHeld = false
+	}
+	if wasBlocked {
+		s.admitNextLocked()
+	}
 }
 
 // retriesLocked is called when a message is lost. It reports whether the stream sends the message again.
@@ -124,17 +151,25 @@ func (s *Stream) retry() {
 // isNextLocked reports whether a message that has arrived at a node may be delivered. Otherwise it waits for the
 // messages before it.
 func (s *Stream) isNextLocked(d *datagram, target *Node) bool {
-	d.isEarly = s.queue[0] != d
-	if d.isEarly {
+	if s.queue[0] != d || d.isHeld {
+		d.waitsAt = target
 		return false
 	}
 	s.queue = slices.Delete(s.queue, 0, 1)
 	s.target = target
 	s.retryIn = firstRetry
-	if len(s.queue) > 0 && s.queue[0].isEarly {
-		n := s.node.net
-		next := s.queue[0]
-		n.schedule.after(0, next.info.ID, func() { n.deliver(next, n.admit(target, next)) })
-	}
+	s.admitNextLocked()
 	return true
+}
+
+// admitNextLocked lets the first message of the queue try again, if it is waiting at its receiver.
+func (s *Stream) admitNextLocked() {
+	if len(s.queue) == 0 || s.queue[0].waitsAt == nil {
+		return
+	}
+	n := s.node.net
+	next := s.queue[0]
+	target := next.waitsAt
+	next.waitsAt = nil
+	n.schedule.after(0, next.info.ID, func() { n.deliver(next, n.admit(target, next)) })
 }

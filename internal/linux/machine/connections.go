@@ -83,7 +83,7 @@ func (in *instance) applyToNetwork(r protocol.Record) {
 func (e *endpoint) apply(r protocol.Record) {
 	switch r.Kind {
 	case protocol.Data:
-		e.sendData(bytes.Clone(r.Data))
+		e.sendOrStall(bytes.Clone(r.Data))
 	case protocol.Finish:
 		e.sendFIN()
 	case protocol.Consumed:
@@ -185,6 +185,7 @@ func (in *instance) accept(dialer *endpoint, address, from string) {
 	l := listeners[in.sockets.accepted%int64(len(listeners))]
 	in.post(protocol.IncomingArgs{Socket: e.socket, Listener: l.number, From: []byte(from)}.Record())
 	e.send(protocol.Connected)
+	dialer.holdRepliesIfDue()
 	if dialer.isClient() {
 		in.hasAcceptedClient = true
 	}

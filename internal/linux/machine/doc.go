@@ -28,6 +28,7 @@
 //	connections.go  TCP and UDP on top of labrpc; packets.go describes packets for the trace
 //	flow.go         the segments and the windows of a connection
 //	keepalive.go    when a connection to a silent peer ends
+//	stalls.go       interrupts a connection in the middle of a message, or holds its replies
 //	decode.go       the Raft messages in the bytes of a connection
 //	addresses.go    where processes listen, and which connections were refused
 //	files.go        the real directory; archive.go packs it

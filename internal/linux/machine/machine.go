@@ -23,6 +23,7 @@ type Machine struct {
 	syncTime time.Duration // see [Machine.SetSyncTime]; at least defaultSyncTime
 	isFull   bool          // see [Machine.SetFull]
 	scratch  scratch
+	stalls   stalls
 
 	starts   int       // how many processes have been started
 	instance *instance // nil while no process runs

@@ -26,8 +26,7 @@ func (c *Cluster) ConnectionsAmong(machines []int) (all []Connection) {
 			continue
 		}
 		for _, e := range in.remoteEndpoints() {
-			hasDialed := e.socket > 0
-			if hasDialed && e.peer != nil && e.peer.isOpen() && slices.Contains(machines, e.peer.number) {
+			if e.hasDialed() && e.peer != nil && e.peer.isOpen() && slices.Contains(machines, e.peer.number) {
 				all = append(all, Connection{dialer: e})
 			}
 		}
@@ -53,12 +52,16 @@ func (c Connection) String() string {
 // open.
 func (c Connection) Silence() (wasOpen bool) {
 	defer c.dialer.lock()()
+	c.silence()
+	return c.dialer.isOpen() && c.dialer.peer.isOpen()
+}
+
+func (c Connection) silence() {
 	for _, e := range c.ends() {
 		e.isSilent = true
 		e.stream.Silence()
 		e.windows.Silence()
 	}
-	return c.dialer.isOpen() && c.dialer.peer.isOpen()
 }
 
 // ExpireTimeouts aborts the open ends that have keep-alive or TCP_USER_TIMEOUT, without the minutes for which the
@@ -81,6 +84,10 @@ func (c Connection) ExpireTimeouts() (stillOpen []int) {
 // Reset gives each open end a reset.
 func (c Connection) Reset() {
 	defer c.dialer.lock()()
+	c.reset()
+}
+
+func (c Connection) reset() {
 	for _, e := range c.ends() {
 		if e.isOpen() {
 			e.receive(protocol.Reset, nil)

@@ -88,6 +88,18 @@ const (
 	StallUpdates Kind = "stall-updates"
 )
 
+// These kinds are for the connections between the servers of a program.
+const (
+	// StallConnection lets a Replica send Count more bytes. The connection that has the next one then stalls For a time.
+	StallConnection Kind = "stall-connection"
+	// BreakConnection is like StallConnection, but then resets the connection.
+	BreakConnection Kind = "break-connection"
+	// HoldReplies delays what arrives on the connections that a Replica dials.
+	HoldReplies Kind = "hold-replies"
+	// ReleaseReplies reverts HoldReplies for all replicas.
+	ReleaseReplies Kind = "release-replies"
+)
+
 // These kinds are for programs, too. The time of the schedule is paused during all of them except Rest. A run
 // that awaits a Replica is not reached if it sees no sync, or if a decoder sees no snapshot.
 const (

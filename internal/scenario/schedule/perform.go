@@ -155,6 +155,10 @@ var actionSpecs = map[Kind]actionSpec{
 	StallUpdates: {count: true, duration: true, do: onProgram(func(c scenario.Programs, a Action, _ int) {
 		c.DelayUpdates(a.Count, time.Duration(a.For))
 	})},
+	StallConnection: onConnection(scenario.Programs.StallConnection),
+	BreakConnection: onConnection(scenario.Programs.BreakConnection),
+	HoldReplies:     onServer(scenario.Programs.HoldReplies),
+	ReleaseReplies:  {do: onProgram(func(c scenario.Programs, _ Action, _ int) { c.ReleaseReplies() })},
 	Load: {
 		count: true, size: true, duration: true, waits: true,
 		do: onProgram(func(c scenario.Programs, a Action, _ int) {
@@ -219,6 +223,12 @@ func onLink(change func(s *sim.Sim, from, to int)) actionSpec {
 // onServer returns the spec for a fault that needs only a server of a program.
 func onServer(do func(scenario.Programs, int)) actionSpec {
 	return actionSpec{replica: true, do: onProgram(func(c scenario.Programs, _ Action, server int) { do(c, server) })}
+}
+
+// onConnection returns the spec for a fault in the middle of what a server of a program sends.
+func onConnection(do func(c scenario.Programs, server, bytes int, d time.Duration)) actionSpec {
+	perform := func(c scenario.Programs, a Action, server int) { do(c, server, a.Count, time.Duration(a.For)) }
+	return actionSpec{replica: true, count: true, duration: true, do: onProgram(perform)}
 }
 
 // onMember returns the spec that changes one member of the latest known configuration.

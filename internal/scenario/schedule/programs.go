@@ -141,6 +141,11 @@ func programGenerators(p programiface.Program) (all []randomScenario) {
 		func(seed uint64) Schedule {
 			return newProgramGenerator(p, seed, "CatchUp", multiServer).catchUp()
 		})
+	add("Connections", "The cluster tolerates a connection that stalls or fails within a message, and late replies.",
+		defaultSeeds, missing,
+		func(seed uint64) Schedule {
+			return newProgramGenerator(p, seed, "Connections", multiServer).connections()
+		})
 	if !p.Leaves {
 		missing = "Program.Leaves"
 	}
@@ -216,7 +221,8 @@ func newProgramGenerator(p programiface.Program, seed uint64, name string, needs
 	switch name {
 	case "Swarm":
 		sizes = append(sizes, sizes[0], sizes[0])
-	case "CatchUp", "Members", corruption: // Their runs are long, and need only one server that the others can spare.
+	case "CatchUp", "Connections", "Members", corruption:
+		// Their runs are long, and need only one server that the others can spare.
 		smallest := max(0, slices.IndexFunc(sizes, func(n int) bool { return n >= 3 }))
 		sizes = []int{sizes[smallest]}
 	}

@@ -52,6 +52,8 @@ func (f *Injector) HealMachines(keepDown ...int) {
 		s.Machine.FailDisk(0)
 		s.Machine.StallLocks(0, 0, 0)
 		s.Machine.SetClock(0, normalSpeedPercent)
+		s.Machine.EndStalls()
+		s.Machine.ReleaseReplies()
 	}
 
 	for _, s := range f.cluster.Servers { // A correct program may refuse all work after a disk error.

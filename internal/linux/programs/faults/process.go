@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
-	"github.com/raftcheck/raftcheck/internal/linux/machine"
 	"github.com/raftcheck/raftcheck/internal/sim"
 )
 
@@ -48,26 +47,6 @@ func (f *Injector) Upgrade(server int) {
 	version := cmp.Or(f.cluster.Program.Main, "the current version")
 	f.sim.Inject("upgrade", []int{server}, fmt.Sprintf("server %d switches to %s", server, version), func() {
 		f.cluster.Servers[server].Upgrade()
-	})
-}
-
-// ResetConnections resets all TCP connections of a server.
-func (f *Injector) ResetConnections(server int) {
-	f.reset(server, "connections", (*machine.Machine).ResetConnections)
-}
-
-// ResetPeerConnections resets the TCP connections between a server and the other servers.
-func (f *Injector) ResetPeerConnections(server int) {
-	f.reset(server, "peer connections", (*machine.Machine).ResetPeerConnections)
-}
-
-func (f *Injector) reset(server int, what string, reset func(*machine.Machine) (connections int)) {
-	text := fmt.Sprintf("reset the %s of server %d", what, server)
-	f.injectIfUp(server, outcome.ResetFault, text, func(*sim.Instance) {
-		connections := reset(f.cluster.Servers[server].Machine)
-		if connections > 0 {
-			f.sim.CountFault()
-		}
 	})
 }
 
