@@ -87,6 +87,12 @@ func (s *Sim) CountIfBlocked(change func()) {
 	}
 }
 
+// RecordMessage records that a message which the network cannot see is sent or delivered now.
+func (s *Sim) RecordMessage(e trace.Event) {
+	e.At = s.Now()
+	s.recordNetwork(e)
+}
+
 // recordNetwork records an event of the network.
 func (s *Sim) recordNetwork(e trace.Event) {
 	s.pauseIfDue(e)

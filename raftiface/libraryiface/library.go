@@ -59,6 +59,10 @@ type Node struct {
 	Chooser raftiface.Chooser
 	// Machine is empty after each start, so the library must restore its snapshot and apply the later commands again.
 	Machine StateMachine
+	// Report turns on the protocol invariants without a [Library.Decode]. Call it with the IDs of the sender and the
+	// receiver for every message, at both ends: just before the transport writes it, and before the library handles it.
+	// Both calls need equal messages, and a reply needs [raftiface.Message.Match]. It is safe for concurrent use.
+	Report func(from, to uint64, m raftiface.Message)
 }
 
 // A StateMachine is what the library replicates. It is safe for concurrent use.

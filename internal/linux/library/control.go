@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/raftcheck/raftcheck/internal/check/sequence"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/libraryiface"
 )
 
@@ -32,6 +33,9 @@ type Report struct {
 	Applied  *sequence.Command `json:",omitempty"`
 	Restored *int              `json:",omitempty"` // the number of commands in the snapshot
 	Status   *Status           `json:",omitempty"`
+	Message  *Message          `json:",omitempty"`
+	// Reconfigures means that the server is about to call Add or Remove.
+	Reconfigures bool `json:",omitempty"`
 	// Rejected is the ID of an [Order.Propose] that has returned an error.
 	Rejected string `json:",omitempty"`
 	// Mistake says what is wrong with the user's function. The other two may also be the library's fault.
@@ -48,6 +52,12 @@ type Report struct {
 type Status struct {
 	Term     uint64
 	IsLeader bool
+}
+
+// A Message has the arguments of [libraryiface.Node.Report].
+type Message struct {
+	From, To uint64
+	Raft     raftiface.Message
 }
 
 // An Option has the arguments of a [raftiface.Chooser].

@@ -87,8 +87,10 @@ func (s *server) respond(r request) (answer response) {
 	case status:
 		answer.IsLeader = s.status().IsLeader
 	case add:
+		s.control.report(Report{Reconfigures: true})
 		err = s.replica.Add(ctx, s.peer(r.Server))
 	case remove:
+		s.control.report(Report{Reconfigures: true})
 		err = s.replica.Remove(ctx, s.peer(r.Server))
 	case transfer:
 		err = s.replica.Transfer(ctx, s.peer(r.Server))

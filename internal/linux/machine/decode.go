@@ -187,6 +187,18 @@ var methods = map[raftiface.MessageKind]string{
 	raftiface.MessagePreVote:         "PreVote",
 }
 
+// DescribeReported returns a message that the running process has reported itself. Its reply does not refer to it.
+func (m *Machine) DescribeReported(raft raftiface.Message) *trace.Message {
+	defer m.lock()()
+	decoded := &trace.Decoded{HidesSyncs: m.files.mayMissChanges}
+	decoded.HasDiskError = m.instance != nil && m.instance.exit.DiskFailed
+	method := methods[raft.Kind]
+	if request := methods[raft.Kind-1]; method == "" && request != "" {
+		method = request + "Reply"
+	}
+	return &trace.Message{Method: cmp.Or(method, "other message"), Raft: &raft, Decoded: decoded}
+}
+
 // report implements [programiface.Wire.Report].
 func (d *decoder) report(raft raftiface.Message, call int) {
 	raft.Entries = slices.Clone(raft.Entries)

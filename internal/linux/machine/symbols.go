@@ -22,6 +22,11 @@ var frameLine = regexp.MustCompile(`(?m)^\t(/.*)\+0x([0-9a-f]+)$`)
 // symbols caches the results of [functionsOf] by path.
 var symbols sync.Map
 
+// HasFunction reports whether the symbols of an executable include a function.
+func HasFunction(file, name string) bool {
+	return slices.ContainsFunc(functionsOf(file), func(s elf.Symbol) bool { return s.Name == name })
+}
+
 // functionsOf returns the function symbols of an ELF file, sorted by address. It returns nil for an unreadable file.
 func functionsOf(file string) []elf.Symbol {
 	if known, ok := symbols.Load(file); ok {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
+	"net"
 	"os"
 	"strings"
 	"sync"
@@ -148,4 +150,78 @@ func TestLibrary(t *testing.T) {
 	// One node is a quorum, so this check must fail.
 	needsNoQuorum := run("", func(p *programs.Programs) { p.Basic().CheckNoCommit(0) })
 	requireFailure(t, needsNoQuorum, outcome.CommitQuorum, "could not reach a quorum")
+}
+
+// startPretender starts a journal of which only node 1 accepts commands. All nodes claim to lead, and report a short
+// exchange of votes, in which node 1 votes for both others.
+func startPretender(n libraryiface.Node) (libraryiface.Replica, error) {
+	const voter, step = 1, 20 * time.Millisecond
+	bug := os.Getenv("BUG")
+	request := raftiface.Message{Kind: raftiface.MessageRequestVote, Term: 1}
+	exchange := func() {
+		for candidate := uint64(2); candidate <= 3; candidate++ {
+			time.Sleep(step)
+			if n.ID == candidate && bug != "only receivers report" {
+				n.Report(candidate, voter, request)
+			}
+			time.Sleep(step)
+			if n.ID == voter && bug != "only senders report" {
+				n.Report(candidate, voter, request)
+			}
+			if n.ID == voter {
+				file, _ := os.Create(n.Dir + "/vote")
+				_ = file.Sync()
+				yes := candidate == 2 || bug == "votes twice"
+				n.Report(voter, candidate, raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 1, Yes: yes})
+			}
+		}
+	}
+	if n.ID != voter {
+		file, _ := os.Create(n.Dir + "/vote")
+		_ = file.Sync()
+	}
+	go exchange()
+	go greetForever(n.Founders)
+
+	replica, err := startJournal(n)
+	if n.ID != voter {
+		replica.Propose = func(context.Context, []byte) ([]byte, error) { return nil, errors.New("not the leader") }
+	}
+	return replica, err
+}
+
+// greetForever makes the nodes look like one cluster.
+func greetForever(peers []libraryiface.Peer) {
+	for range time.Tick(100 * time.Millisecond) {
+		for _, p := range peers {
+			if conn, err := net.Dial("udp", p.Address); err == nil {
+				fmt.Fprint(conn, "hello")
+				conn.Close()
+			}
+		}
+	}
+}
+
+func TestLibraryReports(t *testing.T) {
+	testenv.Slow(t, "builds a whole program")
+	setup, _ := BuildLibrary(t, libraryiface.Library{Name: "pretender", Start: startPretender, Sizes: []int{3}}, false)
+	steps := func(p *programs.Programs) {
+		p.Sleep(time.Second)
+		p.Basic().CheckOneLeader()
+	}
+	for _, test := range []struct {
+		bug      string
+		property outcome.Property
+		says     string
+	}{
+		{"", outcome.ElectionSafety, "each leads term 1"},
+		{"votes twice", outcome.OneVote, "votes for"},
+		{"only senders report", outcome.ContractProgram, "Want a call at both ends"},
+		{"only receivers report", outcome.ContractProgram, "its sender has not reported"},
+	} {
+		setup.Env = func(programiface.Node) []string { return []string{"BUG=" + test.bug} }
+		sc := scenario.Scenario{Name: "Test", Replicas: 3, Program: asScenario(steps)}
+		result := worker.New(t, programs.System(setup), "programs", sc).Execute(worker.Options{}, 1, false).Result
+		requireFailure(t, result, test.property, test.says)
+	}
 }

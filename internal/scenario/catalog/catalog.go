@@ -2,6 +2,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,7 +78,21 @@ func Library(p programiface.Program, hasStatus bool) (all []scenario.Suite) {
 		}
 		all = append(all, suite)
 	}
-	return append(all, Program(p))
+
+	servers := Program(p)
+	for i, sc := range servers.Scenarios {
+		servers.Scenarios[i].Missing = cmp.Or(missingInLibrary[sc.Missing], sc.Missing)
+	}
+	return append(all, servers)
+}
+
+// missingInLibrary translates the fields of a program that a scenario needs.
+var missingInLibrary = map[string]string{
+	"Program.AnyClocks":         "Library.AnyClocks",
+	"Program.Leaves":            "Replica.Add and Remove",
+	"Program.Admin":             "Replica.Snapshot or Transfer",
+	"Program.UpgradeFrom":       "a whole server",
+	"Program.DetectsCorruption": "a whole server",
 }
 
 func forLibrary(sc scenario.Scenario, hasStatus bool) scenario.Scenario {

@@ -162,6 +162,9 @@ func (p *Prober) awaitReplication(client *workload.Client, since time.Duration) 
 			"If a server can only join a cluster that has a leader, set " + p.cluster.Program.NameOf("Program.Joins"),
 		p.describeSockets(since),
 	}
+	if p.cluster.Program.IsLibrary() {
+		f.Causes[0] = "each node must listen at Node.Address, and begin with all of Node.Founders as its members"
+	}
 	for _, i := range isolated {
 		f.Causes = append(f.Causes, p.cluster.Servers[i].QuoteLog(p.sim.Now()))
 	}

@@ -2,6 +2,7 @@
 // apply, and lets the scenarios for a Raft drive those servers.
 //
 //	replicas.go  starts a server, and handles its reports
+//	messages.go  the messages that the library reports
 //	basic.go     the actions and checks of a [cluster.Basic]
 package replicas
 
@@ -18,6 +19,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/linux/machine"
 	"github.com/raftcheck/raftcheck/internal/linux/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface/libraryiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
@@ -35,6 +37,7 @@ type Replicas struct {
 	leaders   map[uint64]int        // by term
 	rejected  map[string]bool       // see [library.Report.Rejected]
 	proposals []string              // the IDs of the scenario's commands
+	messages  messages
 }
 
 // New returns the replicas of a cluster that has not started.
@@ -43,6 +46,7 @@ func New(s *sim.Sim, c *servers.Cluster) *Replicas {
 		sim: s, cluster: c, sequence: sequence.New(s.Size()), offers: make([]*library.Offer, s.Size()),
 		statuses: make([]chan library.Status, s.Size()), leaders: map[uint64]int{}, rejected: map[string]bool{},
 	}
+	r.messages.sent = map[string]*trace.Message{}
 	for server := range s.Size() {
 		r.ids = append(r.ids, server+1)
 	}
@@ -106,6 +110,9 @@ func (r *Replicas) handle(in *sim.Instance, report library.Report) {
 	if report.IDOf != nil {
 		r.order(in.Node, library.Order{Answer: new(r.idOf(*report.IDOf))})
 	}
+	if report.Message != nil {
+		r.recordMessage(in.Node, *report.Message)
+	}
 	if f := r.check(in.Node, report); f != nil {
 		r.sim.Report(*f)
 	}
@@ -137,6 +144,8 @@ func (r *Replicas) check(server int, report library.Report) *outcome.Failure {
 		}
 	case report.Status != nil:
 		return r.recordStatus(server, *report.Status)
+	case report.Reconfigures:
+		r.messages.areIgnored = true
 	case report.Rejected != "":
 		r.rejected[report.Rejected] = true
 	case report.Mistake != "":

@@ -35,7 +35,18 @@ func (s Setup) NameOf(field string) string {
 	if s.IsYAMLTest {
 		return yamlname.Of(field)
 	}
+	if name, ok := libraryNames[field]; ok && s.IsLibrary() {
+		return name
+	}
 	return field
+}
+
+// libraryNames are the counterparts of a program's fields in package libraryiface.
+var libraryNames = map[string]string{
+	"Program.Sizes": "Library.Sizes", "Program.AnyClocks": "Library.AnyClocks", "Program.Leaves": "Replica.Add",
+	"Join": "Replica.Add", "Leave": "Replica.Remove", "IsLeader": "Replica.Status",
+	"Put": "Replica.Propose", "Delete": "Replica.Propose", "CompareAndSet": "Replica.Propose",
+	"Get": "a read", "GetLocal": "the state machine",
 }
 
 // IsLibrary reports whether the servers are copies of the test, which run a library. See package library.

@@ -38,6 +38,9 @@ func (v *Validator) suggestWriteBeforeRead(r *record.Result) []string {
 		return nil
 	}
 
+	if v.cluster.Program.IsLibrary() {
+		return []string{"no fault was injected. Replica.Read must wait until the node has applied all committed commands"}
+	}
 	field := "Program.WriteBeforeRead"
 	if v.cluster.Program.IsYAMLTest {
 		field = "write-before-read: true"

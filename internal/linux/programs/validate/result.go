@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/record"
+	"github.com/raftcheck/raftcheck/internal/linux/machine"
 	"github.com/raftcheck/raftcheck/internal/run/runfile"
 )
 
@@ -113,6 +114,10 @@ func (v *Validator) describeDecoding(r *record.Result) []string {
 	switch {
 	case v.cluster.Program.Decode != nil:
 		return r.Rules.DescribeDecoding()
+	case r.Rules.Read > 0 && v.operator.Stats().Requested > 0:
+		return append(r.Rules.DescribeDecoding(), "reported messages are not checked after a membership change")
+	case r.Rules.Read > 0:
+		return r.Rules.DescribeDecoding()
 	case v.sim.Size() == 1 || !v.cluster.HasFormed():
 		return nil
 	case v.cluster.Program.CorruptsFiles:
@@ -120,7 +125,23 @@ func (v *Validator) describeDecoding(r *record.Result) []string {
 	case v.cluster.Program.IsYAMLTest:
 		return []string{"the messages between the servers were not checked, only what clients saw"}
 	}
-	return []string{"the messages between the servers were not checked, because Program.Decode is not set"}
+
+	note := "the messages between the servers were not checked, because Program.Decode is not set"
+	if v.cluster.Program.IsLibrary() {
+		note = "the messages between the servers were not checked; call Node.Report, or set Library.Decode"
+	}
+	for _, d := range shippedDecoders {
+		if machine.HasFunction(v.cluster.Program.Binaries.Main, d.transport) {
+			note += ". The servers contain a transport that " + d.name + " reads"
+		}
+	}
+	return []string{note}
+}
+
+// shippedDecoders are raftcheck's values for Decode, each with a function of the transport that it reads.
+var shippedDecoders = []struct{ name, transport string }{
+	{"hashicorpraft.Decode", "github.com/hashicorp/raft.(*NetworkTransport).AppendEntries"},
+	{"etcdraft.Decode", "go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp.(*Transport).Send"},
 }
 
 // files returns the log of the client process. It adds the servers' disks only if the configuration asks for contents,
