@@ -21,6 +21,7 @@ var (
 	firstSeedFlag = flag.Uint64("first-seed", 1, "the seed at which the default run starts")
 	formFlag      = flag.String("form", "", "the adapter's function to test, instead of the one with pre-votes")
 	groupFlag     = flag.Int("group", 10, "how many surviving mutants may share a run")
+	exampleFlag   = flag.Bool("example", false, "test hashicorp/raft in examples/libraries, instead of with its adapter")
 	ownTestsFlag  = flag.Bool("own-tests", false, "also run the library's own tests on each mutant")
 )
 
@@ -35,9 +36,14 @@ func TestRandomMutants(t *testing.T) {
 			t.Parallel()
 			b := newTestbed(t, target)
 			mutants := b.plantSample(t)
-			b.build(t)
+			var verdicts map[int]verdict
+			if *exampleFlag && target.module == hashicorpModule {
+				verdicts = runExample(t, b, mutants)
+			} else {
+				b.build(t)
+				verdicts = runSuites(t, b, cmp.Or(*formFlag, b.forms[0]), mutants, t.Output())
+			}
 
-			verdicts := runSuites(t, b, cmp.Or(*formFlag, b.forms[0]), mutants, t.Output())
 			var ownKills map[int]string
 			if *ownTestsFlag {
 				ownKills = runOwnTests(t, b, mutants)
