@@ -189,7 +189,7 @@ func copyLibrary(t *testing.T, adapter, module string) (library, workspace strin
 
 	workspace = filepath.Join(t.TempDir(), "go.work")
 	root := filepath.Join(adapter, "..", "..")
-	content := fmt.Sprintf("go 1.26\nuse %q\nuse %q\nreplace %s => %q\n", adapter, root, module, library)
+	content := fmt.Sprintf("go 1.26.0\nuse %q\nuse %q\nreplace %s => %q\n", adapter, root, module, library)
 	require.NoError(t, os.WriteFile(workspace, []byte(content), 0o666))
 	return library, workspace
 }
