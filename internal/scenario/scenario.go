@@ -114,6 +114,9 @@ type Scenario struct {
 	// Missing, if not "", names something that the scenario needs but the user's Program does not declare. The scenario
 	// is then skipped.
 	Missing string
+	// IsForeign marks a test that is not raftcheck's, and has no function here. Each of its runs needs a new process,
+	// and a variation is like another seed.
+	IsForeign bool
 	// Store replaces Run in a scenario for a store, which has no cluster. It returns the result for a seed.
 	Store func(t *testing.T, seed uint64) *record.Result
 	// MaxRaftState is [serviceiface.ServerEnv.MaxRaftState] in a scenario for a service. 0 means no snapshots.

@@ -6,5 +6,5 @@ import "time"
 
 var processStart = time.Now()
 
-// cpuTime returns the real time since the start, because it cannot measure CPU time here.
-func cpuTime() time.Duration { return time.Since(processStart) }
+// CPUTime returns the real time since the start, because it cannot measure CPU time here.
+func CPUTime() time.Duration { return time.Since(processStart) }

@@ -82,7 +82,7 @@ func (f frame) isForeign() bool { return !f.isStandard() && !f.isOwn() }
 var testedDirs = []string{"raft", "examples", "adapters", "cmd", "docs", "internal/selftest", "internal/sim/node"}
 
 // ownDirs are the only packages in testedDirs that are raftcheck's own.
-var ownDirs = []string{"adapters/lab/glue", "adapters/lab/graded"}
+var ownDirs = []string{"adapters/lab/course", "adapters/lab/glue", "adapters/lab/graded"}
 
 // isOwn reports whether the frame belongs to raftcheck. Its locks are never delayed: a delay while the observer is
 // locked would stop the run forever.

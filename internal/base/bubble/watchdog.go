@@ -63,7 +63,7 @@ type watchdog struct {
 }
 
 func newWatchdog(l Limits, progress func() Progress, bubble func() int) *watchdog {
-	cpu := cpuTime()
+	cpu := CPUTime()
 	return &watchdog{
 		limits: l, progress: progress, bubble: bubble, last: Progress{Now: -1}, began: cpu, cpuAtProgress: cpu,
 	}
@@ -101,7 +101,7 @@ func (w *watchdog) checkLimits(now time.Time) *Outcome {
 	}
 
 	seen := w.progress()
-	cpu := cpuTime()
+	cpu := CPUTime()
 	progressed := seen.isBeyond(w.last)
 	w.last = seen
 	if progressed {
@@ -141,9 +141,9 @@ func (w *watchdog) stuck(now time.Time, cpu, timeout time.Duration) bool {
 
 	// If every check dumped the goroutines, the watchdog would use up the little CPU time that the process gets.
 	w.sinceProgress.Restart(now)
-	before := cpuTime()
+	before := CPUTime()
 	dumps := sampleAll(dumpCount) // A single dump may find the run in a short syscall.
-	w.cpuAtProgress += cpuTime() - before
+	w.cpuAtProgress += CPUTime() - before
 	return !waitsForCPU(dumps, w.bubble()) && !w.progress().isBeyond(w.last)
 }
 

@@ -98,7 +98,7 @@ func TestEventsAreProgress(t *testing.T) {
 func TestCrawlingRunIsAbandoned(t *testing.T) {
 	w := quiet(0, 0, 0)
 	w.progress = func() Progress { return Progress{Now: w.last.Now + time.Second, Events: 9, Printed: 7 << 20} }
-	w.began = cpuTime() - cpuLimitFactor*timeout/2
+	w.began = CPUTime() - cpuLimitFactor*timeout/2
 	require.Nil(t, w.checkLimits(time.Now()))
 	w.began -= cpuLimitFactor * timeout / 2
 	o := w.checkLimits(time.Now())

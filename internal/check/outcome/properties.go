@@ -93,6 +93,8 @@ const (
 	ResourceLimit Property = "Resource Limit"
 	// NoSanitizerReport is violated by any report of a sanitizer, except for one of a data race.
 	NoSanitizerReport Property = "Sanitizer Report"
+	// CourseTest is violated if a course's own test fails.
+	CourseTest Property = "Course Test"
 	// ClientError means that the user's client of a program has ended, is silent, or has written an invalid reply.
 	ClientError Property = "Client Error"
 	// Undecided means that Porcupine ran out of time, or that messages which could not be decoded hide the reason for a
@@ -241,6 +243,7 @@ var properties = map[Property]struct {
 	ContractProgram: {NoVerdict, "the test's description of the program is wrong"},
 	SharedState:     {Contract, "nodes share data without sending it in a message"},
 	ServerError:     {Contract, "a server exited on its own"},
+	CourseTest:      {Contract, "a test of the course fails"},
 	NoPanic:         {Contract, "the implementation panicked or crashed"},
 	NoExit:          {Contract, "the implementation exited the process"},
 	NoRace: {Contract,

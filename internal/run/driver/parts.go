@@ -120,6 +120,9 @@ func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
 		began := time.Now() // of the current run
 		last := false       // the worker has said that no further answer follows
 		w := workerSpec{ids: []string{s.id}, job: s.job(seed, p.end-seed), oneProcessor: oneProcessor}
+		if s.Scenario.IsForeign {
+			w.job.Seeds = 1
+		}
 		exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 			if last || seed == p.end || !s.isRun(a, seed) {
 				return fmt.Errorf("it answered for %s of %s, seed %d, instead of %s, seed %d",
@@ -137,6 +140,8 @@ func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
 			return nil
 		case err != nil:
 			return fmt.Errorf("the worker process: %w", err)
+		case last && exit.err == nil && s.Scenario.IsForeign && !s.isOutOfTime():
+			continue
 		case last && exit.err == nil:
 			return nil
 		case last:

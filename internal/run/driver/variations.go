@@ -36,11 +36,14 @@ func (s *task) variations(ctx context.Context, seed uint64, first, last int) ite
 		for next <= last {
 			job := worker.Job{Scenario: s.Name(), First: seed, Seeds: 1, Options: s.options, LastVariation: last}
 			job.Variation = next
+			if s.Scenario.IsForeign {
+				job.LastVariation = next
+			}
 			exit, err := s.runWorker(ctx, workerSpec{ids: []string{s.id}, job: job, oneProcessor: true}, emit)
 			switch {
 			case ctx.Err() != nil:
 				return
-			case err != nil || next > last:
+			case err != nil || next > job.LastVariation:
 			case exit.err == nil:
 				err = fmt.Errorf("the worker process ended without an error, but did not run variation %d", next)
 			default:

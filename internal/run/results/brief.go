@@ -36,7 +36,14 @@ func (r *Results) writeVerdict(w io.Writer) {
 	if e.Runs > 0 {
 		fmt.Fprintln(w, r.describeWork(e))
 	}
+	r.writeCourse(w)
 	fmt.Fprintln(w, r.verdictLine(e))
+}
+
+func (r *Results) writeCourse(w io.Writer) {
+	for _, line := range r.describeCourse() {
+		fmt.Fprintln(w, line)
+	}
 }
 
 // writeBriefNotes writes one line for each of the most important notes. It returns a description of what it has left

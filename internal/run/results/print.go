@@ -57,6 +57,7 @@ func (r *Results) Print(w io.Writer, o PrintOptions) error {
 		writeReportLine(&text, o.Report)
 		r.writeNotes(&text, noteLines)
 		r.writeFailedRegressions(&text)
+		r.writeCourse(&text)
 		fmt.Fprintln(&text, r.failedLine(len(groups)))
 	case o.Verbose:
 		writeReportLine(&text, o.Report)

@@ -56,8 +56,8 @@ type Run struct {
 	// Virtual is the duration of the scenario in virtual time, Wall in real time.
 	Virtual time.Duration `json:"virtual_ns"`
 	Wall    time.Duration `json:"wall_ns"`
-	// CPUTime is the CPU time of a run of a whole program: that of the servers, the client, their supervisors and the
-	// simulator. It is 0 for other systems.
+	// CPUTime is what the worker's process has used during the run. For a whole program, it includes the servers, the
+	// client and their supervisors.
 	CPUTime time.Duration `json:"cpu_ns,omitempty"`
 	// Messages and Bytes were sent by replicas. Commits counts log indexes at which a
 	// command was applied.

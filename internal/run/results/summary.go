@@ -29,7 +29,7 @@ func (r *Results) Summary() (lines []string) {
 				plural(e.Runs, "run"), e.describeSeeds(), plural(e.Faults, "fault"), e.describeMessages()),
 			e.describeHistories())
 	}
-	return append(lines, r.verdictLine(e))
+	return slices.Concat(lines, r.describeCourse(), []string{r.verdictLine(e)})
 }
 
 func (r *Results) verdictLine(e Evidence) string {

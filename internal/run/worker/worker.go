@@ -210,6 +210,7 @@ const (
 // Execute runs the scenario once. With contents, the trace has the contents of messages.
 func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 	began := time.Now()
+	cpuBefore := bubble.CPUTime()
 	sc := w.Scenario
 	if sc.Vary != nil {
 		sc = sc.Vary(seed, w.Implementation)
@@ -225,6 +226,7 @@ func (w Worker) Execute(o Options, seed uint64, contents bool) Execution {
 
 	r := w.summarize(result, o, seed)
 	r.Wall = time.Since(began)
+	r.CPUTime = cmp.Or(r.CPUTime, bubble.CPUTime()-cpuBefore)
 	return Execution{Run: r, Implementation: w.Implementation, Scenario: sc, Result: result}
 }
 

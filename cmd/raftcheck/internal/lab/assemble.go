@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/adapters/lab/course"
 	"github.com/raftcheck/raftcheck/internal/base/project"
 )
 
@@ -24,7 +25,7 @@ var shims embed.FS
 const (
 	// modulePath is the import path of every generated module. So a checkout cannot choose the path of
 	// raftcheck or of a module that it needs.
-	modulePath = "6.5840"
+	modulePath = course.Module
 	// testPackage is the package of the generated module with the test that runs the suites.
 	testPackage = project.GeneratedTests
 )

@@ -29,6 +29,9 @@ type builder struct {
 	cover bool
 	cgo   bool // a package that the checkout imports has C code
 
+	binaryName    string
+	processTester string // see [checkout.processTester]; only for the course's tests
+
 	toolchain *goruntime.Toolchain
 	overlay   string // for the toolchain
 
@@ -43,11 +46,12 @@ type builder struct {
 // newBuilder returns a builder whose test can read the file of a schedule, if that is not "".
 func newBuilder(temp process.Temp, race, graded bool, schedule string) (*builder, error) {
 	b := &builder{
-		temp:     temp,
-		dir:      filepath.Join(temp.Dir, "module"),
-		race:     race,
-		graded:   graded,
-		writable: filepath.Join(temp.Dir, "files"),
+		temp:       temp,
+		dir:        filepath.Join(temp.Dir, "module"),
+		race:       race,
+		binaryName: "raft.test",
+		graded:     graded,
+		writable:   filepath.Join(temp.Dir, "files"),
 	}
 	var err error
 	b.toolchain, err = goruntime.Exact(temp.Dir)
@@ -65,8 +69,21 @@ func newBuilder(temp process.Temp, race, graded bool, schedule string) (*builder
 	return b, os.Mkdir(b.writable, 0o777)
 }
 
+// forCourse returns a builder for the course's tests, whose module and binary have a name of their own.
+func (b *builder) forCourse(name string, tests *courseTests, race bool) *builder {
+	other := *b
+	other.dir = filepath.Join(b.temp.Dir, name)
+	other.binaryName = name + ".test"
+	other.race = race
+	other.cover = false
+	if tests.course != nil {
+		other.processTester = tests.course.processTester()
+	}
+	return &other
+}
+
 // binary returns the path of the compiled test. It is outside of the module, like [builder.programDir].
-func (b *builder) binary() string { return filepath.Join(b.temp.Dir, "raft.test") }
+func (b *builder) binary() string { return filepath.Join(b.temp.Dir, b.binaryName) }
 
 // testCommand returns the command that runs the compiled test.
 func (b *builder) testCommand() []string {
@@ -110,13 +127,14 @@ func (b *builder) buildAndExamine(ctx context.Context, c *checkout) (d glue.Desc
 	return fit.Description, notes, nil
 }
 
-// build compiles the test.
-func (b *builder) build(ctx context.Context) (output []byte, err error) {
+// compileTest compiles the test package of the module.
+func (b *builder) compileTest(ctx context.Context, flags ...string) (output []byte, err error) {
 	args := []string{"-c", "-vet=off", "-overlay=" + b.overlay, "-ldflags=-s -w", "-o", b.binary()}
 	if debugger.Requested() == nil {
 		args = append(args, debugger.NoDWARF)
 	}
 	args = append(args, debugger.Requested().BuildFlags(func() []string { return b.ownPackages(ctx) })...)
+	args = append(args, flags...)
 	args = append(args, "./"+testPackage)
 	if b.cover {
 		args = append([]string{"-coverpkg=" + modulePath + "/..."}, args...)
@@ -124,10 +142,15 @@ func (b *builder) build(ctx context.Context) (output []byte, err error) {
 	if b.race {
 		args = append([]string{"-race"}, args...)
 	}
+	return outputOf(b.goCommand(ctx, "test", args...))
+}
+
+// build compiles the test that runs the suites.
+func (b *builder) build(ctx context.Context) (output []byte, err error) {
 	if b.graded {
 		output, err = b.buildSubmission(ctx)
 	} else {
-		output, err = outputOf(b.goCommand(ctx, "test", args...))
+		output, err = b.compileTest(ctx)
 	}
 	if err != nil && !b.cgo && b.needsCgo(ctx) {
 		b.cgo = !b.graded

@@ -11,7 +11,6 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/lab/glue"
 	"github.com/raftcheck/raftcheck/adapters/lab/profile"
-	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
 	"github.com/raftcheck/raftcheck/internal/base/terminal"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/rules"
@@ -54,7 +53,7 @@ type entry struct {
 // costs points.
 type exam struct {
 	scenarios  []string // full names
-	schedule   string
+	find       func(name string) (scenario.Scenario, error)
 	seeds      int
 	isPartA    bool     // no replica restarts
 	unassigned []string // parts that do not count; see [checkout.unassignedParts]
@@ -63,7 +62,7 @@ type exam struct {
 // exam returns what the flags ask for. Without a choice of scenarios, that is all that the checkout's edition of the
 // course assigns.
 func (o *options) exam() exam {
-	e := exam{scenarios: o.Chosen(), schedule: o.Schedule, seeds: int(o.Seeds), isPartA: o.part == partA}
+	e := exam{scenarios: o.Chosen(), find: o.Find, seeds: int(o.Seeds), isPartA: o.part == partA}
 	if !o.grade || o.Run != "" || o.Schedule != "" {
 		return e
 	}
@@ -107,7 +106,7 @@ func (e exam) partOf(suite string, sc scenario.Scenario) string {
 // parts returns the parts of the exam with their results.
 func (e exam) parts(r *results.Results) (all []*part, err error) {
 	for _, name := range e.scenarios {
-		sc, err := launch.Find(name, e.schedule)
+		sc, err := e.find(name)
 		if err != nil {
 			return nil, err
 		}

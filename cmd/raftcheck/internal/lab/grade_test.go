@@ -32,7 +32,7 @@ func gradeOf(t *testing.T, e exam, r *results.Results) (g grade) {
 func examOf(t *testing.T, run string) exam {
 	o, err := parse([]string{"-run", run, "."}, io.Discard)
 	require.NoError(t, err)
-	return exam{scenarios: o.Chosen(), seeds: 1}
+	return exam{scenarios: o.Chosen(), find: o.Find, seeds: 1}
 }
 
 func TestScore(t *testing.T) {
@@ -109,7 +109,7 @@ func TestScore(t *testing.T) {
 	} {
 		r := new(results.Results)
 		for _, full := range e.scenarios {
-			sc, err := launch.Find(full, "")
+			sc, err := e.find(full)
 			require.NoError(t, err)
 			run := results.Run{Seed: 1}
 			run.Suite, run.Scenario, _ = strings.Cut(full, "/")
@@ -134,7 +134,7 @@ func TestCompleteLabOfEachYearGetsFullMarks(t *testing.T) {
 
 		r := new(results.Results)
 		for _, name := range e.scenarios {
-			sc, err := launch.Find(name, "")
+			sc, err := e.find(name)
 			require.NoError(t, err)
 			suite, _, _ := strings.Cut(name, "/")
 			if !slices.Contains(missing, e.partOf(suite, sc)) {

@@ -2,9 +2,10 @@
 // since 2016, or of a course that builds on them. It also tests the Raft of
 // TinyKV (tinykv.go). It is the subcommand lab of raftcheck.
 //
-// It copies the student's Go files to a module in a temporary directory. There, the
-// packages of the lab (labrpc, labgob, tester1, the Persister) are replaced by stand-ins
-// that use raftcheck's network and storage. The module has a test that runs all suites.
+// It copies the student's Go files to two modules in a temporary directory. The first one keeps the course's tests and
+// tester, which package course runs (course*.go). In the second one, the packages of the lab (labrpc, labgob, tester1,
+// the Persister) are replaced by stand-ins that use raftcheck's network and storage, and a test runs all suites.
+//
 // Each scenario runs in a process of its own, so a hang, a panic or a log.Fatal fails
 // only that scenario. Positions in panics and errors are those in the student's files,
 // and the checkout is not changed. With -grade, each replica has a process of its own (submission.go).
@@ -46,7 +47,8 @@ import (
 var help = cli.Help{
 	Usage: "raftcheck lab [flags] DIRECTORY",
 	About: `Tests the Raft and the key-value servers in a checkout of the MIT 6.824 or
-6.5840 labs, with crashes and network faults. It detects which parts you have
+6.5840 labs. It runs the course's own tests in virtual time, and then its own
+scenarios with crashes and network faults. It detects which parts you have
 written, and does not change your files.`,
 	Example: "raftcheck lab ~/6.5840/src",
 }
@@ -57,9 +59,8 @@ const moreTime = 30 * time.Second
 // defaultFailingTime is how long a test goes on if it fails. A student fixes one bug at a time anyway.
 const defaultFailingTime = 30 * time.Second
 
-// The first parts of the labs. Part A is only about elections. In both, a Raft does not
-// persist anything yet.
-const partA, partB = "A", "B"
+// The parts of the Raft lab: elections, the log, persistence and snapshots.
+const partA, partB, partC, partD = "A", "B", "C", "D"
 
 type options struct {
 	launch.Flags
@@ -73,6 +74,9 @@ type options struct {
 	grade       bool
 	// container says that something else than raftcheck protects the machine.
 	container bool
+	// testsDir is the instructor's checkout, or "".
+	testsDir    string
+	courseTests *courseTests
 }
 
 // Main is the subcommand. It returns the exit code.
@@ -90,7 +94,9 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	o.Extra = moreTime
 	o.Define(flags)
 	o.Services = true
-	flags.StringVar(&o.part, "part", "", "test only up to this `PART` of the lab: A (elections) or B (log replication)")
+	flags.StringVar(&o.part, "part", "",
+		"test the Raft up to this `PART`: A (elections), B (log), C (persistence) or D (snapshots)")
+	flags.StringVar(&o.testsDir, "tests", "", "take the course's tests from the checkout in `DIR`, and not from the lab")
 	flags.BoolVar(&o.all, "all", false, "run all scenarios; otherwise a failing test stops after about 30 seconds")
 	flags.BoolVar(&o.race, "race", false, "build with the race detector, and fail on any data race")
 	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results directory")
@@ -104,9 +110,9 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	switch {
 	case len(dirs) != 1:
 		return o, fmt.Errorf("expected one directory with your lab, got %d\nusage: %s", len(dirs), help.Usage)
-	case o.part != "" && o.part != partA && o.part != partB:
-		return o, fmt.Errorf(
-			"-part must be A or B, got %q; for later parts, -run selects suites, such as -run agreement/", o.part)
+	case !slices.Contains([]string{"", partA, partB, partC, partD}, o.part):
+		return o, fmt.Errorf("-part must be A, B, C or D, got %q; for a service, -run selects a suite, such as -run kv/",
+			o.part)
 	case o.container && !o.grade:
 		return o, errors.New("-container can only be used with -grade")
 	case o.grade && (o.For != 0 || o.Shard.Of > 0):
@@ -127,7 +133,13 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	if err != nil {
 		return o, err
 	}
-	if o.part != "" {
+	if o.testsDir != "" {
+		o.testsDir, err = filepath.Abs(o.testsDir)
+	}
+	if err := errors.Join(err, o.findTests()); err != nil {
+		return o, err
+	}
+	if o.isBeforePersistence() {
 		o.Options = o.Ignoring(outcome.PersistBeforeReply)
 	}
 	o.OneSeed = o.grade
@@ -145,11 +157,26 @@ func (o *options) failingTime() time.Duration {
 	return defaultFailingTime
 }
 
+func (o *options) isBeforePersistence() bool { return o.part == partA || o.part == partB }
+
 // isInPart reports whether a Raft can pass a scenario after the part of the lab that is tested.
 func (o *options) isInPart(sc scenario.Scenario) bool {
-	needsNoRaft := sc.Service != nil && sc.Replicas == 1
-	return o.part == "" || o.part == partA && sc.ElectionsOnly || o.part == partB && sc.Volatile ||
-		o.isPartFound && needsNoRaft
+	if o.part == "" {
+		return true
+	}
+	if sc.IsForeign {
+		test := o.courseTests.find(sc.Name)
+		return test.part != "" && test.part <= o.part || o.isPartFound && test.isSingle
+	}
+	switch {
+	case sc.Service != nil:
+		return o.isPartFound && sc.Replicas == 1
+	case o.part == partA:
+		return sc.ElectionsOnly
+	case o.part == partB:
+		return sc.Volatile
+	}
+	return o.part == partD || !sc.Needs.Snapshots
 }
 
 // laterScenarios returns the scenarios that -run matches, but that need a later part of the lab.
@@ -160,8 +187,7 @@ func (o *options) laterScenarios() (skipped []results.Skipped, err error) {
 	for _, name := range all.Chosen() {
 		if suite, short, _ := strings.Cut(name, "/"); !slices.Contains(chosen, name) {
 			skipped = append(skipped, results.Skipped{
-				Suite: suite, Scenario: short, Reason: name + " needs more than part " + o.part,
-				MissingFeatures: []string{"parts after " + o.part},
+				Suite: suite, Scenario: short, Reason: name + " is not among the scenarios for part " + o.part,
 			})
 		}
 	}
@@ -171,14 +197,14 @@ func (o *options) laterScenarios() (skipped []results.Skipped, err error) {
 // explainPart adds to an error about the choice of scenarios.
 func (o *options) explainPart(err error) error {
 	if err != nil && o.part != "" {
-		return fmt.Errorf("%w (-part selects only scenarios from the election and agreement suites)", err)
+		return fmt.Errorf("%w (-part %s leaves out the scenarios for later parts and for services)", err, o.part)
 	}
 	return err
 }
 
 // adaptTo leaves out the scenarios for parts of the lab that a checkout does not have. It returns notes about that.
 func (o *options) adaptTo(c *checkout) (notes []string, err error) {
-	if o.part != "" {
+	if o.isBeforePersistence() {
 		notes = []string{fmt.Sprintf("part %s does not require saving state, which is what %s checks",
 			o.part, outcome.PersistBeforeReply)}
 	}
@@ -305,7 +331,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		Origin:      o.origin(),
 		Args:        []string{o.dir},
 		Skipped:     skipped,
-		Excludes:    profile.Excludes,
+		Excludes:    o.excludes,
 		Graded:      o.grade,
 		RunsAll:     o.all,
 		FailingTime: o.failingTime(),
@@ -317,6 +343,11 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 			return notes
 		},
 	}
+	more, err = o.addCourse(ctx, b, &target)
+	if err != nil {
+		return target, err
+	}
+	notes = append(notes, more...)
 	if o.cover {
 		target.Coverage = &coverage.Report{Dir: filepath.Join(temp.Dir, "counters"), Files: c.originals}
 		return target, os.Mkdir(target.Coverage.Dir, 0o777)
@@ -350,6 +381,9 @@ func (o *options) origin() saved.Origin {
 	origin.LocalCode, _ = RaftDir(o.dir) // The same search has succeeded before the build.
 	if o.container {
 		origin.LocalFlags = []string{"-container"}
+	}
+	if o.testsDir != "" {
+		origin.LocalFlags = append(origin.LocalFlags, "-tests="+o.testsDir)
 	}
 	return origin
 }

@@ -34,7 +34,14 @@ const maxSource = 16 << 20
 // readSources parses the files of a package that the go command would build, without
 // tests. It does not follow links that lead out of the directory top, and ignores what is not
 // a regular file, such as a named pipe.
-func readSources(top, dir string) (sources []source, err error) {
+func readSources(top, dir string) ([]source, error) {
+	return readFiles(top, dir, func(name string) bool { return !isTestFile(name) })
+}
+
+func isTestFile(name string) bool { return strings.HasSuffix(name, "_test.go") }
+
+// readFiles is readSources for the Go files with certain names.
+func readFiles(top, dir string, isWanted func(name string) bool) (sources []source, err error) {
 	root, err := os.OpenRoot(top)
 	if err != nil {
 		return nil, err
@@ -50,7 +57,7 @@ func readSources(top, dir string) (sources []source, err error) {
 	}
 	for _, e := range all {
 		name := e.Name()
-		if filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || strings.HasPrefix(name, ".") {
+		if filepath.Ext(name) != ".go" || !isWanted(name) || strings.HasPrefix(name, ".") {
 			continue
 		}
 		s := source{path: filepath.Join(dir, name), fset: token.NewFileSet()}

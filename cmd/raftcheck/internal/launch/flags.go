@@ -33,6 +33,8 @@ type Flags struct {
 
 	// Services adds the suites for services to those that users can choose from.
 	Services bool
+	// Foreign are further suites, which come first.
+	Foreign []scenario.Suite
 	// Program is the only suite to choose from, or nil.
 	Program *scenario.Suite
 
@@ -199,6 +201,19 @@ func (f *Flags) Chosen() (names []string) {
 	return names
 }
 
+// ChosenWithoutRegressions is like Chosen, but has the scenario of each regression in place of its name.
+func (f *Flags) ChosenWithoutRegressions() (names []string) {
+	for _, s := range f.chosen {
+		for _, name := range s.scenarios {
+			if r := f.regression(name); r != nil {
+				name = r.Scenario.Name
+			}
+			names = append(names, s.name+"/"+name)
+		}
+	}
+	return names
+}
+
 // Has reports whether the user chose scenarios of a suite.
 func (f *Flags) Has(name string) bool {
 	return slices.ContainsFunc(f.chosen, func(s suite) bool { return s.name == name })
@@ -253,7 +268,7 @@ func (f *Flags) suites() []scenario.Suite {
 	case f.Program != nil:
 		return []scenario.Suite{*f.Program}
 	case f.Services:
-		return append(catalog.Rafts(), catalog.Services()...)
+		return slices.Concat(f.Foreign, catalog.Rafts(), catalog.Services())
 	}
 	return catalog.Rafts()
 }
@@ -268,12 +283,12 @@ func (f *Flags) regression(name string) *saved.Regression {
 	return nil
 }
 
-// Find returns the scenario with a full name, such as "election/ReElection". It may be the schedule in a file.
-func Find(name, schedule string) (scenario.Scenario, error) {
+// Find returns the scenario with a full name, such as "election/ReElection". It may be that of the flag -schedule.
+func (f *Flags) Find(name string) (scenario.Scenario, error) {
 	suite, short, _ := strings.Cut(name, "/")
-	for _, s := range append(catalog.Rafts(), catalog.Services()...) {
+	for _, s := range f.suites() {
 		if s.Name == suite {
-			return s.Find(short, schedule)
+			return s.Find(short, f.Schedule)
 		}
 	}
 	return scenario.Scenario{}, fmt.Errorf("there is no scenario %s", name)

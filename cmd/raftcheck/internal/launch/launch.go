@@ -72,6 +72,15 @@ type Target struct {
 	Excludes func(suite, scenario string) (reason string, isExcluded bool)
 	// Notes returns what users should know when they read the results.
 	Notes func(*results.Results) []string
+	// AfterPass may be zero.
+	AfterPass AfterPass
+}
+
+// AfterPass is a costly suite that runs once, and only if no other run has failed.
+type AfterPass struct {
+	Suite string
+	// Prepare is called before its first run.
+	Prepare func(context.Context) error
 }
 
 // Execute runs the scenarios and prints failures when they happen, then a summary. When ctx ends, it sums up the
@@ -112,8 +121,8 @@ func (f *Flags) Execute(ctx context.Context, target Target, stdout io.Writer) (e
 		terminal.Printable(target.Tested), count(len(tasks), "scenario"), f.Out)
 	e.reporter.progress.Total = len(tasks)
 	stopProgress := terminal.ShowProgress(os.Stderr, e.reporter.progress.String)
-	e.runAll(ctx, tasks)
-	err = e.runMore(ctx, time.Since(began))
+	e.runAll(ctx, slices.DeleteFunc(slices.Clone(tasks), e.isAfterPass))
+	err = errors.Join(e.runMore(ctx, time.Since(began)), e.runAfterPass(ctx, tasks))
 	stopProgress()
 	r, unread := e.finish(ctx, len(tasks))
 	if err := errors.Join(err, unread); err != nil {
@@ -129,10 +138,25 @@ func (e *execution) runMore(ctx context.Context, spent time.Duration) error {
 	}
 	return e.flags.RunMore(e.flags.Out, spent, os.Stderr, func(each time.Duration) error {
 		tasks, err := e.tasks(each)
-		tasks = slices.DeleteFunc(tasks, func(t task) bool { return e.skipped(t) != nil })
+		tasks = slices.DeleteFunc(tasks, func(t task) bool { return e.skipped(t) != nil || e.isAfterPass(t) })
 		e.runAll(ctx, tasks)
 		return err
 	})
+}
+
+func (e *execution) isAfterPass(t task) bool { return t.Suite == e.target.AfterPass.Suite }
+
+// runAfterPass runs those of the tasks that belong to [Target.AfterPass].
+func (e *execution) runAfterPass(ctx context.Context, tasks []task) error {
+	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return !e.isAfterPass(t) })
+	if len(tasks) == 0 || ctx.Err() != nil || e.reporter.hasFailed.Load() {
+		return nil
+	}
+	if err := e.target.AfterPass.Prepare(ctx); err != nil && ctx.Err() == nil {
+		return err
+	}
+	e.runAll(ctx, tasks)
+	return nil
 }
 
 // summarize writes the table and the HTML report to the results directory, and prints the last lines.
@@ -224,11 +248,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 				regressions = append(regressions, task{t, d})
 				continue
 			}
-			if f.Program != nil {
-				t.Scenario, err = f.Program.Find(name, f.Schedule)
-			} else {
-				t.Scenario, err = Find(id, f.Schedule)
-			}
+			t.Scenario, err = f.Find(id)
 			if err != nil {
 				return nil, err
 			}

@@ -28,6 +28,7 @@ type reporter struct {
 	cutoff   cutoff
 	verbose  bool
 
+	hasFailed    atomic.Bool
 	hasNamedLogs atomic.Bool // Without -v, only the first run of a single scenario gets a line about its logs.
 
 	mu     sync.Mutex
@@ -48,6 +49,7 @@ func (r *reporter) Report(line results.Line, _ string) {
 	switch run := cmp.Or(line.Run, line.Found); {
 	case run == nil:
 	case run.Failed():
+		r.hasFailed.Store(true)
 		r.cutoff.arm()
 	case run.Failure == nil && run.Report != "":
 		isFirst := !r.hasNamedLogs.Swap(true)

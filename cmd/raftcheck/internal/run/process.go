@@ -118,7 +118,7 @@ func work(assignment *worker.Assignment, command node.Command, known, transcribe
 	if !known {
 		impl.Known = nil
 	}
-	sc, err := launch.Find(assignment.Scenario, assignment.Schedule)
+	sc, err := (&launch.Flags{Options: assignment.Options}).Find(assignment.Scenario)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,303 @@
+package course
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/base/bubble"
+	"github.com/raftcheck/raftcheck/internal/base/debugger"
+	"github.com/raftcheck/raftcheck/internal/base/debugger/breakpoint"
+	"github.com/raftcheck/raftcheck/internal/check/outcome"
+	"github.com/raftcheck/raftcheck/internal/check/record"
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
+	"github.com/raftcheck/raftcheck/internal/sim"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+const (
+	// timeout is the virtual time after which a test counts as hanging. Testers allow two minutes, but check that only
+	// at the end. Their servers kill the real process after ten.
+	timeout = 5 * time.Minute
+	// timerLateness is typical of Go on an idle machine.
+	timerLateness = 100 * time.Microsecond
+	// pollInterval is how often the watchdog gets the virtual time.
+	pollInterval = 100 * time.Millisecond
+	// longWait is how long a goroutine must wait for a lock to be named in a failure.
+	longWait = time.Second
+)
+
+// current is the run of this process. It is nil while packages are initialized.
+var current *run
+
+// A run is one execution of a test.
+type run struct {
+	test     Test
+	programs map[string]func()
+	config   sim.Config
+
+	began time.Time     // on the bubble's clock
+	ended chan struct{} // is closed when hasEnded is set
+	clock atomic.Int64  // the virtual time, for the watchdog
+
+	mu        sync.Mutex // guards the fields below, and the types of this package unless they say otherwise
+	hasEnded  bool
+	endedAt   time.Duration
+	failure   *outcome.Failure
+	skipped   string           // why the test has skipped itself, or ""
+	crash     *outcome.Failure // of the first server process that has ended by itself
+	events    []trace.Event    // no two have the same time
+	lastLine  trace.Event      // that was printed
+	printed   int              // bytes
+	hasPaused bool             // for the debugger
+	nodes     []*node          // by the runtime's number; see [hooks.Node]
+	replicas
+	network
+	listeners map[string]*listener
+}
+
+func newRun(test Test, programs map[string]func(), config sim.Config) *run {
+	return &run{
+		test: test, programs: programs, config: config, nodes: []*node{{replica: noReplica}},
+		replicas: replicas{byPointer: map[uintptr]*instance{}}, network: newNetwork(),
+		listeners: map[string]*listener{},
+	}
+}
+
+// A node is the owner of goroutines: the tester, one of its processes, or an instance of a Raft.
+type node struct {
+	number  int
+	replica int      // or noReplica
+	process *Process // nil unless the tester has started it
+}
+
+const noReplica = -1
+
+// newNode requires r.mu.
+func (r *run) newNode() *node {
+	n := &node{number: len(r.nodes), replica: noReplica}
+	r.nodes = append(r.nodes, n)
+	return n
+}
+
+// caller returns the node of the calling goroutine. It requires r.mu.
+func (r *run) caller() *node { return r.nodes[hooks.Node(0)] }
+
+func (r *run) lock() (unlock func()) {
+	r.mu.Lock()
+	return r.mu.Unlock
+}
+
+func (r *run) play(t *testing.T) *record.Result {
+	if len(r.config.Changes) > 0 {
+		f := &outcome.Failure{Property: outcome.UnmatchedChange, What: []string{"a course's test cannot be changed"}}
+		return &record.Result{Failure: f, Trace: &trace.Log{}}
+	}
+	if r.config.Debug != nil {
+		hooks.Debugged = true
+		r.config.Debug.HandOver(debugger.Replicas, os.Getpid(), 0)
+	}
+	hooks.Lateness = timerLateness
+
+	ending := bubble.Run(t, r.config.TimingSeed(), r.config.Limits, r.progress, r.runInBubble)
+	defer r.lock()()
+	if !r.hasEnded {
+		r.hasEnded = true
+		r.endedAt = ending.At
+		r.failure = sim.FailureOf(ending)
+	}
+	result := r.result()
+	result.Abandoned = ending.Abandoned()
+	return result
+}
+
+func (r *run) progress() bubble.Progress {
+	return bubble.Progress{Now: time.Duration(r.clock.Load())}
+}
+
+// runInBubble returns when the test has ended or failed. Virtual time then stops, and with it all other goroutines.
+func (r *run) runInBubble() {
+	time.Sleep(rand.N(time.Hour)) // Many labs seed their random numbers from the clock.
+	r.began = time.Now()
+	r.ended = make(chan struct{})
+	bubble.CaptureOutput(r.print)
+	bubble.CatchEnds(r.panicked, r.exited)
+
+	r.mu.Lock()
+	hooks.Node(r.newNode().number)
+	r.mu.Unlock()
+	go r.callTest()
+
+	for time.Since(r.began) < timeout {
+		select {
+		case <-r.ended:
+			return
+		case <-time.After(pollInterval):
+			r.clock.Store(int64(time.Since(r.began)))
+			bubble.CollectGarbage()
+		}
+	}
+
+	call := bubble.FindCall(r.test.Name[strings.LastIndex(r.test.Name, ".")+1:])
+	r.end(&outcome.Failure{
+		Property: outcome.CourseTest, Places: call.Places, Detail: bubble.DescribeOtherGoroutines(),
+		What: []string{fmt.Sprintf("%s has not ended after %v. It is waiting in state %s", r.test.Name, timeout, call.Text)},
+	})
+}
+
+func (r *run) callTest() {
+	t := &T{name: r.test.Name}
+	t.call(r.test.Func)
+	r.end(nil)
+}
+
+// end ends the run with a failure, or with nil. Only its first call counts.
+func (r *run) end(f *outcome.Failure) {
+	var locks []bubble.Lock
+	if f != nil {
+		locks = bubble.Locks(longWait)
+	}
+
+	defer r.lock()()
+	if r.hasEnded {
+		return
+	}
+	r.endedAt = r.nextInstant()
+	r.hasEnded = true
+	r.failure = f
+	close(r.ended)
+	if f != nil {
+		f.At = r.endedAt
+		addLocks(f, locks)
+	}
+}
+
+// fail ends the run with a message of the test, which may be "".
+func (r *run) fail(message string) {
+	breakpoint.Crashed()
+	stack := string(debug.Stack())
+	what := fmt.Sprintf("%s: %s\n  in %s",
+		r.test.Name, cmp.Or(strings.TrimSpace(message), "it failed without a message"), bubble.Foreign(stack))
+	r.end(&outcome.Failure{
+		Property: outcome.CourseTest, What: []string{what}, Quote: message, Line: failingLine(), Detail: stack,
+	})
+}
+
+// failingLine returns the innermost line of the checkout on the caller's stack, such as "config.go:12".
+func failingLine() string {
+	var callers [16]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for {
+		f, more := frames.Next()
+		isInCheckout := strings.HasPrefix(f.Function, Module+"/") && !strings.HasSuffix(f.Function, ".Fatalf")
+		if isInCheckout || !more {
+			return fmt.Sprintf("%s:%d", path.Base(f.File), f.Line)
+		}
+	}
+}
+
+// Module is the import path of the copy.
+const Module = "6.5840"
+
+// panicked is called on a goroutine that does not recover from a panic.
+func (r *run) panicked(value any) {
+	breakpoint.Crashed()
+	stack := string(debug.Stack())
+	quote := fmt.Sprint(value)
+	r.crashCaller(&outcome.Failure{
+		Property: outcome.NoPanic, Quote: quote, Detail: stack, Places: bubble.Culprit(quote + "\n\n" + stack),
+		What: []string{fmt.Sprintf("%s: panic: %s\n  in %s", r.test.Name, quote, bubble.Foreign(stack))},
+	})
+}
+
+// exited takes the place of os.Exit. Testers report some failures with log.Fatal.
+func (r *run) exited(status int) {
+	breakpoint.Crashed()
+	message := fmt.Sprint("exit status ", status)
+	r.mu.Lock()
+	if r.lastLine.At == time.Since(r.began) {
+		message = r.lastLine.Text
+	}
+	r.mu.Unlock()
+
+	stack := string(debug.Stack())
+	r.crashCaller(&outcome.Failure{
+		Property: outcome.CourseTest, Quote: message, Line: failingLine(), Detail: stack,
+		What: []string{fmt.Sprintf("%s: %s\n  in %s", r.test.Name, message, bubble.Foreign(stack))},
+	})
+	select {}
+}
+
+// crashCaller ends the caller's process. Only the end of the tester's own process fails the test by itself.
+func (r *run) crashCaller(f *outcome.Failure) {
+	r.mu.Lock()
+	p := r.caller().process
+	if p != nil && !p.hasExited && r.crash == nil {
+		f.At = r.nextInstant()
+		r.crash = f
+	}
+	r.mu.Unlock()
+
+	if p == nil {
+		r.end(f)
+	} else {
+		p.exit()
+	}
+}
+
+func (r *run) print(line string) {
+	defer r.lock()()
+	n := r.caller()
+	if n.process != nil && n.process.hasExited {
+		return
+	}
+	r.lastLine = trace.Event{At: time.Since(r.began), Text: line}
+
+	const maxPrinted = 64 << 20
+	r.printed += len(line)
+	if r.printed <= maxPrinted {
+		r.record(trace.Event{Kind: trace.Printed, From: n.replica, To: noReplica, Text: line})
+	}
+}
+
+// eventGap separates events. The course's network has no delay, but a trace needs causes to precede their effects.
+const eventGap = 2 * time.Nanosecond
+
+// nextInstant returns the time of an event that happens now. It requires r.mu.
+func (r *run) nextInstant() time.Duration {
+	now := time.Since(r.began)
+	if len(r.events) == 0 {
+		return now
+	}
+	return max(now, r.events[len(r.events)-1].At+eventGap)
+}
+
+// record adds an event that happens now. It requires r.mu.
+func (r *run) record(e trace.Event) {
+	if r.hasEnded {
+		return
+	}
+	e.At = r.nextInstant()
+	r.events = append(r.events, e)
+	if r.config.Watch != nil && e.Kind != trace.Saved {
+		r.config.Watch(e)
+	}
+
+	actor := e.From
+	if e.Kind == trace.Delivered {
+		actor = e.To
+	}
+	if !r.hasPaused && r.config.Debug.IsDue(actor, e.At) {
+		r.hasPaused = true
+		breakpoint.Paused()
+	}
+}

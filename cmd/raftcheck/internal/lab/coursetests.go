@@ -1,0 +1,178 @@
+package lab
+
+import (
+	"cmp"
+	"go/ast"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/raftcheck/raftcheck/adapters/lab/course"
+	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/suites/agreement"
+	"github.com/raftcheck/raftcheck/suites/election"
+	"github.com/raftcheck/raftcheck/suites/shards"
+)
+
+// A courseTest is a test function of the course.
+type courseTest struct {
+	course.Test
+	pkg      string // as in the student's checkout
+	function string
+	// part is from partA to partD for a test of the Raft, and otherwise "".
+	part     string
+	isSingle bool // it tests a service without a Raft
+}
+
+// courseTests are the tests for the packages that a student has written.
+type courseTests struct {
+	student *checkout
+	// course has the tests and the tester. It is the student's checkout, unless that is graded.
+	course *checkout
+	tests  []courseTest
+	// problems says for some packages why their tests cannot run.
+	problems map[string]error
+}
+
+// findCourseTests returns the tests of the Raft first.
+func findCourseTests(student, from *checkout) *courseTests {
+	t := &courseTests{student: student, course: from, problems: map[string]error{}}
+	if student.tinyKV || from.tinyKV {
+		return t
+	}
+
+	t.add(courseTest{pkg: student.raft, Test: course.Test{HasOneRaft: true}})
+	written := student
+	if student.graded { // What a submission leaves out must fail.
+		written = from
+	}
+	hasRaft := course.Test{HasOneRaft: true}
+	if p, ok, _ := written.findPackage("kvraft1/rsm"); student.graded && ok || p.selects("Start") {
+		t.add(courseTest{pkg: written.counterpart(p.name, student), Test: hasRaft})
+	}
+	if p, ok, _ := written.findPackage("shardctrler", "shardmaster"); ok &&
+		(student.graded || !p.hasEmptyMethod("Query", 2)) {
+		t.add(courseTest{pkg: written.counterpart(p.name, student), Test: hasRaft})
+	}
+	for _, s := range written.services {
+		if student.graded || s.problem != unwritten {
+			kind := course.Test{HasOneRaft: !s.isSingle() && s.suite != shards.Suite.Name}
+			t.add(courseTest{pkg: written.counterpart(s.pkg, student), Test: kind, isSingle: s.isSingle()})
+		}
+	}
+	return t
+}
+
+// selects reports whether a name follows a dot anywhere in the package.
+func (p studentPackage) selects(name string) bool {
+	return slices.ContainsFunc(p.sources, func(s source) bool { return selected(s.file, "")[name] })
+}
+
+// counterpart returns the name that a package has in another checkout.
+func (c *checkout) counterpart(pkg string, other *checkout) string {
+	if c == other {
+		return pkg
+	}
+	if pkg == c.raft {
+		return other.raft
+	}
+	return path.Join(other.src, strings.TrimPrefix(pkg, c.src+"/"))
+}
+
+// add adds the tests of a package, with the fields of a template.
+func (t *courseTests) add(template courseTest) {
+	files, err := t.testFiles(template.pkg)
+	if err != nil {
+		t.problems[template.pkg] = err
+	}
+	for _, s := range files {
+		for _, function := range s.testFunctions() {
+			test := template
+			test.function = function
+			test.Name = path.Base(test.pkg) + "." + function
+			if test.pkg == t.student.raft {
+				test.Name = function
+				test.part = partOfTest(function)
+			}
+			t.tests = append(t.tests, test)
+		}
+	}
+}
+
+// testerConstructor matches the functions with which the tests of all years make their cluster.
+var testerConstructor = regexp.MustCompile(`^[mM]ake_?([cC]onfig|Test)`)
+
+// testFiles returns the files of a package that have the course's tests or their helpers. A student's unit tests use
+// no tester, and may need real time or files.
+func (t *courseTests) testFiles(pkg string) ([]source, error) {
+	files, err := readFiles(t.course.top, t.course.dirOf(t.student.counterpart(pkg, t.course)), isTestFile)
+	return slices.DeleteFunc(files, func(s source) bool {
+		names := slices.Concat(slices.Collect(maps.Keys(identifiers(s.file))), slices.Collect(maps.Keys(selected(s.file, ""))))
+		usesTester := slices.ContainsFunc(names, testerConstructor.MatchString)
+		return strings.HasSuffix(s.file.Name.Name, "_test") || len(s.testFunctions()) > 0 && !usesTester
+	}), err
+}
+
+// testFunctions returns the names of the file's tests.
+func (s source) testFunctions() (names []string) {
+	for _, d := range s.file.Decls {
+		f, ok := d.(*ast.FuncDecl)
+		if ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Test") &&
+			slices.Equal(typesOf(f.Type.Params), []string{"*testing.T"}) {
+			names = append(names, f.Name.Name)
+		}
+	}
+	return names
+}
+
+// partInName matches the end of a name such as TestBackup3B.
+var partInName = regexp.MustCompile(`\d([A-D])$`)
+
+// partOfTest returns the part of a Raft's test. Before 2017 no name had its part, but our scenarios have the same names.
+func partOfTest(function string) string {
+	if match := partInName.FindStringSubmatch(function); match != nil {
+		return match[1]
+	}
+	hasName := func(sc scenario.Scenario) bool { return "Test"+sc.Name == function }
+	switch {
+	case slices.ContainsFunc(election.Suite.Scenarios, hasName):
+		return partA
+	case slices.ContainsFunc(agreement.Suite.Scenarios, hasName):
+		return partB
+	case strings.Contains(function, "Snapshot"):
+		return partD
+	}
+	return partC
+}
+
+// suite returns the tests under a name.
+func (t *courseTests) suite(name string) scenario.Suite {
+	var all []course.Test
+	for _, test := range t.tests {
+		all = append(all, test.Test)
+	}
+	return course.Suite(name, all)
+}
+
+// find returns the test with a name, or the zero value.
+func (t *courseTests) find(name string) courseTest {
+	if i := slices.IndexFunc(t.tests, func(test courseTest) bool { return test.Name == name }); i >= 0 {
+		return t.tests[i]
+	}
+	return courseTest{}
+}
+
+// hasRaftTests reports whether the course's tests of the Raft can run.
+func (t *courseTests) hasRaftTests() bool {
+	return len(t.tests) > 0 && t.tests[0].part != "" && t.problems[t.student.raft] == nil
+}
+
+// brokenPackages returns the packages with a problem, sorted.
+func (t *courseTests) brokenPackages() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.problems)), func(pkg string) bool { return t.problems[pkg] == nil })
+}
+
+// fail records the first reason why the tests of a package cannot run.
+func (t *courseTests) fail(pkg string, err error) { t.problems[pkg] = cmp.Or(t.problems[pkg], err) }
