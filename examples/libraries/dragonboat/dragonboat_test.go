@@ -20,16 +20,18 @@ func TestDragonboat(t *testing.T) {
 }
 
 func start(n libraryiface.Node) (libraryiface.Replica, error) {
-	expert := config.ExpertConfig{LogDB: config.GetTinyMemLogDBConfig()}
-	expert.LogDB.Shards = 1
-	expert.Engine = config.EngineConfig{
-		ExecShards: 1, CommitShards: 1, ApplyShards: 1, SnapshotShards: 1, CloseShards: 1,
-	}
-	host, err := dragonboat.NewNodeHost(config.NodeHostConfig{
-		NodeHostDir: n.Dir + "/data", RaftAddress: n.Address, RTTMillisecond: 50, Expert: expert,
-	})
+	_, replica, err := startHost(n, config.NodeHostConfig{RTTMillisecond: 50})
+	return replica, err
+}
+
+func startHost(n libraryiface.Node, c config.NodeHostConfig) (*dragonboat.NodeHost, libraryiface.Replica, error) {
+	c.NodeHostDir, c.RaftAddress = n.Dir+"/data", n.Address
+	engine := config.EngineConfig{ExecShards: 1, CommitShards: 1, ApplyShards: 1, SnapshotShards: 1, CloseShards: 1}
+	c.Expert = config.ExpertConfig{Engine: engine, LogDB: config.GetTinyMemLogDBConfig()}
+	c.Expert.LogDB.Shards = 1
+	host, err := dragonboat.NewNodeHost(c)
 	if err != nil {
-		return libraryiface.Replica{}, err
+		return nil, libraryiface.Replica{}, err
 	}
 	founders := map[uint64]string{}
 	for _, p := range n.Founders {
@@ -40,7 +42,7 @@ func start(n libraryiface.Node) (libraryiface.Replica, error) {
 		ClusterID: shard, NodeID: n.ID, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
 		SnapshotEntries: 50, CompactionOverhead: 10,
 	})
-	return libraryiface.Replica{
+	return host, libraryiface.Replica{
 		Propose: func(ctx context.Context, command []byte) ([]byte, error) {
 			result, err := host.SyncPropose(ctx, host.GetNoOPSession(shard), command)
 			return result.Data, err

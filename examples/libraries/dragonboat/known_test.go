@@ -4,5 +4,5 @@ import "github.com/raftcheck/raftcheck/raftiface"
 
 var options = raftiface.Options{Known: []raftiface.KnownIssue{{
 	Property: "Recovery", Pattern: "^pebble: error when replaying WAL",
-	Reason: "its version of Pebble does not open after some power losses that tear the end of its log",
+	Reason: "its version of Pebble does not open after a crash that interrupts its recovery from a torn log",
 }}}
