@@ -15,6 +15,7 @@ require (
 	github.com/lni/dragonboat/v3 v3.3.8
 	github.com/raftcheck/raftcheck v0.0.0
 	github.com/raftcheck/raftcheck/adapters/hashicorpraft v0.0.0
+	github.com/seaweedfs/raft v1.2.4
 )
 
 require (
@@ -58,5 +59,8 @@ require (
 	golang.org/x/exp v0.0.0-20200513190911-00229845015e // indirect
 	golang.org/x/net v0.44.0 // indirect
 	golang.org/x/sys v0.47.0 // indirect
+	golang.org/x/text v0.29.0 // indirect
+	google.golang.org/genproto v0.0.0-20200526211855-cb27e3aa2013 // indirect
+	google.golang.org/grpc v1.72.2 // indirect
 	google.golang.org/protobuf v1.36.11 // indirect
 )

@@ -1,0 +1,27 @@
+package seaweedfs
+
+import (
+	"flag"
+	"log"
+	"testing"
+
+	"github.com/raftcheck/raftcheck/raftiface"
+)
+
+var options = raftiface.Options{Known: []raftiface.KnownIssue{{
+	Property: "Service Liveness", Scenario: "agreement/Rejoin", Seeds: []uint64{1},
+	Reason: "a server refuses its vote if its log is longer, even if the candidate's log ends in a later term",
+}}}
+
+// TestMain leaves out the suites with crashes, disk faults and random faults, unless -run or -raft.run is given. There,
+// the bugs in docs/findings.md strike at arbitrary seeds, and the library prints nothing by which a known issue could
+// tell them from new ones.
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if flag.Lookup("test.run").Value.String() == "" && flag.Lookup("raft.run").Value.String() == "" {
+		if err := flag.Set("raft.run", "election|agreement|NoFaults"); err != nil {
+			log.Fatal(err)
+		}
+	}
+	m.Run()
+}
