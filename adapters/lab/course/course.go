@@ -22,6 +22,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/run/gotest"
 	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/scenario/catalog"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -39,26 +40,17 @@ type Test struct {
 	Func func(*T)
 }
 
-// Suite returns the tests as a suite, which is [results.CourseSuite] or [results.RaceSuite].
-func Suite(name string, tests []Test) scenario.Suite {
-	const usualSize = 3 // The test chooses the size.
-	suite := scenario.Suite{Name: name}
-	for _, test := range tests {
-		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{
-			Name: test.Name, Claim: "The course's test passes.", Replicas: usualSize, IsForeign: true,
-		})
-	}
-	return suite
-}
-
 // Run is the test of a worker process. programs has the main function of each server that the tester may start, by the
 // name of its executable.
 func Run(t *testing.T, tests []Test, programs map[string]func()) {
 	s := system{tests: map[string]Test{}, programs: programs}
+	var names []string
 	for _, test := range tests {
 		s.tests[test.Name] = test
+		names = append(names, test.Name)
 	}
-	gotest.Test{System: s}.RunSuites(t, Suite(results.CourseSuite, tests), Suite(results.RaceSuite, tests))
+	gotest.Test{System: s}.RunSuites(t,
+		catalog.Foreign(results.CourseSuite, names), catalog.Foreign(results.RaceSuite, names))
 }
 
 type system struct {

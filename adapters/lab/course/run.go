@@ -148,9 +148,10 @@ func (r *run) runInBubble() {
 	}
 
 	call := bubble.FindCall(r.test.Name[strings.LastIndex(r.test.Name, ".")+1:])
+	what := fmt.Sprintf("%s has not ended after %v. Its state is %s", r.test.Name, timeout, call.Text)
 	r.end(&outcome.Failure{
-		Property: outcome.CourseTest, Places: call.Places, Detail: bubble.DescribeOtherGoroutines(),
-		What: []string{fmt.Sprintf("%s has not ended after %v. It is waiting in state %s", r.test.Name, timeout, call.Text)},
+		Property: outcome.CourseTest, What: []string{what}, Places: call.Places,
+		Detail: bubble.DescribeOtherGoroutines(),
 	})
 }
 

@@ -38,7 +38,7 @@ func serve(n libraryiface.Node, s raft.Server) (libraryiface.Replica, error) {
 	transport.Install(s, http.DefaultServeMux)
 	listener, err := net.Listen("tcp", n.Address)
 	// Init applies the log, so the snapshot must be loaded first. LoadSnapshot needs its directory.
-	if err = errors.Join(err, os.MkdirAll(n.Dir+"/snapshot", 0o700), s.LoadSnapshot(), s.Init()); err != nil {
+	if err := errors.Join(err, os.MkdirAll(n.Dir+"/snapshot", 0o700), s.LoadSnapshot(), s.Init()); err != nil {
 		return libraryiface.Replica{}, err
 	}
 	for _, p := range n.Founders { // The library saves its peers, but does not read them back.

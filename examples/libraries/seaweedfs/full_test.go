@@ -32,8 +32,7 @@ func startFull(n libraryiface.Node) (libraryiface.Replica, error) {
 type voteReply = *raft.RequestVoteResponse
 type appendReply = *raft.AppendEntriesResponse
 
-// A sender reports the calls that a node makes. Snapshots are left out, because their requests have no term. So a
-// follower that has installed one can be wrongly accused of violating the Consistency Check.
+// A sender reports the calls that a node makes. Snapshots are left out, because their requests have no term.
 type sender struct {
 	raft.Transporter
 	node libraryiface.Node

@@ -47,7 +47,7 @@ func (c *Checker) DescribeDecoding() (notes []string) {
 	}
 
 	for _, unread := range c.Unread {
-		notes = append(notes, fmt.Sprintf("Program.Decode could not read %s, so these checks may miss bugs: %s",
+		notes = append(notes, fmt.Sprintf("raftcheck could not read %s, so these checks may miss bugs: %s",
 			unread, strings.Join(off, ", ")))
 	}
 	return notes

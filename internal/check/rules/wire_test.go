@@ -256,7 +256,7 @@ func TestSilentDecoderTurnsOffAllRules(t *testing.T) {
 	c := s.checkDecoded(raftiface.AllVoters(5), trace.Decoded{})
 	require.Equal(t, Rules(), c.IncompleteRules())
 	require.Len(t, c.DescribeDecoding(), 1)
-	require.Contains(t, c.DescribeDecoding()[0], "Program.Decode could not read any message between the servers")
+	require.Contains(t, c.DescribeDecoding()[0], "could not read any message between the servers")
 }
 
 // A follower may reject entries whose predecessor it has compacted, and no event shows the snapshots of a program.

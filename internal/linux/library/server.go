@@ -59,7 +59,9 @@ func Serve(l libraryiface.Library) {
 func (s *server) start(l libraryiface.Library) {
 	replica, err := l.Start(libraryiface.Node{
 		Peer: s.identity.Peer, Founders: s.identity.Founders, Dir: protocol.RootPath, Machine: s.machine,
-		Report:  func(from, to uint64, m raftiface.Message) { s.control.report(Report{Message: &Message{from, to, m}}) },
+		Report: func(from, to uint64, m raftiface.Message) {
+			s.control.report(Report{Message: &Message{from, to, m}})
+		},
 		Chooser: func(name string, values []string) int { return s.control.ask(Report{Choose: &Option{name, values}}) },
 	})
 	switch {

@@ -171,8 +171,9 @@ func startPretender(n libraryiface.Node) (libraryiface.Replica, error) {
 			if n.ID == voter {
 				file, _ := os.Create(n.Dir + "/vote")
 				_ = file.Sync()
-				yes := candidate == 2 || bug == "votes twice"
-				n.Report(voter, candidate, raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 1, Yes: yes})
+				reply := raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 1}
+				reply.Yes = candidate == 2 || bug == "votes twice"
+				n.Report(voter, candidate, reply)
 			}
 		}
 	}

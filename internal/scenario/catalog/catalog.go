@@ -109,6 +109,16 @@ func forLibrary(sc scenario.Scenario, hasStatus bool) scenario.Scenario {
 	return sc
 }
 
+// Foreign returns a suite for tests that are not raftcheck's.
+func Foreign(name string, tests []string) scenario.Suite {
+	const usualSize = 3 // A test chooses its own.
+	suite := scenario.Suite{Name: name}
+	for _, test := range tests {
+		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{Name: test, Replicas: usualSize, IsForeign: true})
+	}
+	return suite
+}
+
 // Choose returns the named suites for a Raft, or all of them if there are no names.
 func Choose(names []string) (chosen []scenario.Suite, err error) {
 	all := Rafts()

@@ -90,7 +90,7 @@ const (
 
 // These kinds are for the connections between the servers of a program.
 const (
-	// StallConnection lets a Replica send Count more bytes. The connection that has the next one then stalls For a time.
+	// StallConnection lets a Replica send Count more bytes. The connection with the next one stalls For a time.
 	StallConnection Kind = "stall-connection"
 	// BreakConnection is like StallConnection, but then resets the connection.
 	BreakConnection Kind = "break-connection"

@@ -21,7 +21,7 @@ var (
 	firstSeedFlag = flag.Uint64("first-seed", 1, "the seed at which the default run starts")
 	formFlag      = flag.String("form", "", "the adapter's function to test, instead of the one with pre-votes")
 	groupFlag     = flag.Int("group", 10, "how many surviving mutants may share a run")
-	exampleFlag   = flag.Bool("example", false, "test hashicorp/raft in examples/libraries, instead of with its adapter")
+	exampleFlag   = flag.Bool("example", false, "test hashicorp/raft in examples/libraries, not with its adapter")
 	ownTestsFlag  = flag.Bool("own-tests", false, "also run the library's own tests on each mutant")
 )
 

@@ -33,8 +33,8 @@ var (
 	}
 	// processNames has those for a tester that starts processes.
 	processNames = map[standardName]string{
-		{"os/exec", "Cmd"}: "Cmd", {"os/exec", "Command"}: "Command", {"os", "Args"}: "Args()", {"os", "Getwd"}: "Getwd",
-		{"flag", "Parse"}: "ParseFlags", {"net", "Listen"}: "Listen", {"net", "Dial"}: "Dial",
+		{"os/exec", "Cmd"}: "Cmd", {"os/exec", "Command"}: "Command", {"os", "Args"}: "Args()",
+		{"os", "Getwd"}: "Getwd", {"flag", "Parse"}: "ParseFlags", {"net", "Listen"}: "Listen", {"net", "Dial"}: "Dial",
 	}
 	typeNames = []string{"T", "Cmd"}
 )
@@ -84,7 +84,8 @@ func (c *courseCopy) observeFunction(e *editor, pkg string, f *ast.FuncDecl) {
 		e.prepend(f, "defer %s.Call(&%s.%s, %s)(&%s)",
 			coursePackage, args[0], course.EndField, strings.Join(args[1:], ", "), e.nameResult(f))
 	case is(rpc, "Network", "MakeEnd", 2):
-		e.prepend(f, "defer func() { %s.MadeEnd(&%s.%s, %s) }()", coursePackage, e.nameResult(f), course.EndField, args[1])
+		e.prepend(f, "defer func() { %s.MadeEnd(&%s.%s, %s) }()",
+			coursePackage, e.nameResult(f), course.EndField, args[1])
 	case is(rpc, "Network", "Enable", 3):
 		e.prepend(f, "%s.Enable(%s, %s)", coursePackage, args[1], args[2])
 	case pkg == raft && receiver == "" && name == "Make":

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftcheck/raftcheck/adapters/lab/course"
 	"github.com/raftcheck/raftcheck/internal/scenario"
+	"github.com/raftcheck/raftcheck/internal/scenario/catalog"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/election"
 	"github.com/raftcheck/raftcheck/suites/shards"
@@ -109,7 +110,7 @@ var testerConstructor = regexp.MustCompile(`^[mM]ake_?([cC]onfig|Test)`)
 func (t *courseTests) testFiles(pkg string) ([]source, error) {
 	files, err := readFiles(t.course.top, t.course.dirOf(t.student.counterpart(pkg, t.course)), isTestFile)
 	return slices.DeleteFunc(files, func(s source) bool {
-		names := slices.Concat(slices.Collect(maps.Keys(identifiers(s.file))), slices.Collect(maps.Keys(selected(s.file, ""))))
+		names := slices.AppendSeq(slices.Collect(maps.Keys(identifiers(s.file))), maps.Keys(selected(s.file, "")))
 		usesTester := slices.ContainsFunc(names, testerConstructor.MatchString)
 		return strings.HasSuffix(s.file.Name.Name, "_test") || len(s.testFunctions()) > 0 && !usesTester
 	}), err
@@ -130,7 +131,7 @@ func (s source) testFunctions() (names []string) {
 // partInName matches the end of a name such as TestBackup3B.
 var partInName = regexp.MustCompile(`\d([A-D])$`)
 
-// partOfTest returns the part of a Raft's test. Before 2017 no name had its part, but our scenarios have the same names.
+// partOfTest returns the part of a Raft's test. If its name has none, our scenario of that name decides.
 func partOfTest(function string) string {
 	if match := partInName.FindStringSubmatch(function); match != nil {
 		return match[1]
@@ -149,11 +150,11 @@ func partOfTest(function string) string {
 
 // suite returns the tests under a name.
 func (t *courseTests) suite(name string) scenario.Suite {
-	var all []course.Test
+	var names []string
 	for _, test := range t.tests {
-		all = append(all, test.Test)
+		names = append(names, test.Name)
 	}
-	return course.Suite(name, all)
+	return catalog.Foreign(name, names)
 }
 
 // find returns the test with a name, or the zero value.
@@ -171,7 +172,8 @@ func (t *courseTests) hasRaftTests() bool {
 
 // brokenPackages returns the packages with a problem, sorted.
 func (t *courseTests) brokenPackages() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.problems)), func(pkg string) bool { return t.problems[pkg] == nil })
+	isFine := func(pkg string) bool { return t.problems[pkg] == nil }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.problems)), isFine)
 }
 
 // fail records the first reason why the tests of a package cannot run.

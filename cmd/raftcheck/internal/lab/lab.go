@@ -96,7 +96,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	o.Services = true
 	flags.StringVar(&o.part, "part", "",
 		"test the Raft up to this `PART`: A (elections), B (log), C (persistence) or D (snapshots)")
-	flags.StringVar(&o.testsDir, "tests", "", "take the course's tests from the checkout in `DIR`, and not from the lab")
+	flags.StringVar(&o.testsDir, "tests", "", "take the course's tests from the checkout in `DIR`, not from the lab")
 	flags.BoolVar(&o.all, "all", false, "run all scenarios; otherwise a failing test stops after about 30 seconds")
 	flags.BoolVar(&o.race, "race", false, "build with the race detector, and fail on any data race")
 	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results directory")
@@ -111,7 +111,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	case len(dirs) != 1:
 		return o, fmt.Errorf("expected one directory with your lab, got %d\nusage: %s", len(dirs), help.Usage)
 	case !slices.Contains([]string{"", partA, partB, partC, partD}, o.part):
-		return o, fmt.Errorf("-part must be A, B, C or D, got %q; for a service, -run selects a suite, such as -run kv/",
+		return o, fmt.Errorf("-part must be A, B, C or D, got %q; for a service, select its suite, as in -run kv/",
 			o.part)
 	case o.container && !o.grade:
 		return o, errors.New("-container can only be used with -grade")

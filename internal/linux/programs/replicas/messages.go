@@ -15,9 +15,28 @@ type messages struct {
 	sent       map[string]*trace.Message // the latest one, by its servers and its content
 	count      uint64
 	hasArrived bool // a receiver has reported a message
-	// areIgnored is set at the first membership change. A report does not show the configuration in an entry, without
-	// which the protocol invariants would count wrong quorums.
+	// lastKinds has, by server, the kind of the latest request about the log that its instance has got.
+	lastKinds map[int]raftiface.MessageKind
+	// areIgnored is set when the reports no longer show all that the protocol invariants need: at a membership change,
+	// whose configuration they lack, and when a snapshot arrives without a report.
 	areIgnored bool
+}
+
+// noteRestore is called when the state machine of a server is restored.
+func (m *messages) noteRestore(server int) {
+	if m.lastKinds[server] == raftiface.MessageAppendEntries {
+		m.areIgnored = true
+	}
+	delete(m.lastKinds, server)
+}
+
+// noteArrival keeps a snapshot in lastKinds until it is restored, because heartbeats may arrive meanwhile.
+func (m *messages) noteArrival(server int, kind raftiface.MessageKind) {
+	m.hasArrived = true
+	isAboutLog := kind == raftiface.MessageAppendEntries || kind == raftiface.MessageInstallSnapshot
+	if isAboutLog && m.lastKinds[server] != raftiface.MessageInstallSnapshot {
+		m.lastKinds[server] = kind
+	}
 }
 
 // recordMessage adds a reported message to the trace, in which the protocol invariants see it.
@@ -34,6 +53,9 @@ func (r *Replicas) recordMessage(server int, m library.Message) {
 func (r *Replicas) eventOf(server int, m library.Message) (trace.Event, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if m.Raft.Kind == raftiface.MessageInstallSnapshot && m.Raft.Term == 0 {
+		r.messages.areIgnored = true
+	}
 	if r.messages.areIgnored || r.cluster.Program.Decode != nil || m.From == m.To {
 		return trace.Event{}, nil
 	}
@@ -54,7 +76,7 @@ func (r *Replicas) eventOf(server int, m library.Message) (trace.Event, error) {
 		return e, fmt.Errorf("Report got a message from %d that its sender has not reported: %+v. "+
 			"Want equal messages at both ends", m.From, m.Raft)
 	default:
-		r.messages.hasArrived = true
+		r.messages.noteArrival(server, m.Raft.Kind)
 		e.Kind = trace.Delivered
 		e.Message = r.messages.sent[key]
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/linux/programs/servers"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
+	"github.com/raftcheck/raftcheck/raftiface"
 	"github.com/raftcheck/raftcheck/raftiface/libraryiface"
 	"github.com/raftcheck/raftcheck/raftiface/programiface"
 )
@@ -46,7 +47,7 @@ func New(s *sim.Sim, c *servers.Cluster) *Replicas {
 		sim: s, cluster: c, sequence: sequence.New(s.Size()), offers: make([]*library.Offer, s.Size()),
 		statuses: make([]chan library.Status, s.Size()), leaders: map[uint64]int{}, rejected: map[string]bool{},
 	}
-	r.messages.sent = map[string]*trace.Message{}
+	r.messages = messages{sent: map[string]*trace.Message{}, lastKinds: map[int]raftiface.MessageKind{}}
 	for server := range s.Size() {
 		r.ids = append(r.ids, server+1)
 	}
@@ -81,6 +82,7 @@ func (r *Replicas) identify(in *sim.Instance, node programiface.Node) library.Id
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sequence.Reset(in.Node)
+	delete(r.messages.lastKinds, in.Node)
 	if node.Joining && !node.Restarted {
 		r.ids[in.Node] = slices.Max(r.ids) + 1
 	}
@@ -137,6 +139,7 @@ func (r *Replicas) check(server int, report library.Report) *outcome.Failure {
 		return r.sequence.Apply(server, *report.Applied, r.sim.Now())
 	case report.Restored != nil:
 		r.sequence.Restore(server, *report.Restored)
+		r.messages.noteRestore(server)
 	case report.Started != nil:
 		r.offers[server] = report.Started
 		if first := r.offer(); first != *report.Started {

@@ -39,7 +39,7 @@ func (v *Validator) suggestWriteBeforeRead(r *record.Result) []string {
 	}
 
 	if v.cluster.Program.IsLibrary() {
-		return []string{"no fault was injected. Replica.Read must wait until the node has applied all committed commands"}
+		return []string{"no fault was injected. Replica.Read must wait until all committed commands are applied"}
 	}
 	field := "Program.WriteBeforeRead"
 	if v.cluster.Program.IsYAMLTest {
