@@ -34,7 +34,7 @@ func (s *Sim) result(ending bubble.Outcome) *record.Result {
 	r.Replicas = s.Size()
 	r.Choices = s.choices.all()
 	r.Virtual = time.Duration(s.lifecycle.ended.Load())
-	r.Hints = slices.Concat(hints.Take(), BusyLoopHints())
+	r.Hints = slices.Concat(hints.Take(), busyLoopHints())
 	r.Abandoned = ending.Abandoned()
 	r.Leaked = ending.Left
 	if groups := s.system.Rules.Groups; len(groups) > 1 {
@@ -70,8 +70,8 @@ func (s *Sim) WithoutCountingBytes(f func()) {
 	s.lifecycle.uncounted.Add(int64(s.net.GobBytes() - before))
 }
 
-// BusyLoopHints returns a hint for each busy loop that the runtime has noticed since the previous call.
-func BusyLoopHints() (all []string) {
+// busyLoopHints returns a hint for each busy loop that the runtime has noticed since the previous call.
+func busyLoopHints() (all []string) {
 	for _, place := range bubble.Loops() {
 		all = append(all, place+" is a busy loop that uses a whole CPU core. Sleep there, or wait on a sync.Cond")
 	}

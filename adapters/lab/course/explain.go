@@ -12,7 +12,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/record"
 	"github.com/raftcheck/raftcheck/internal/check/rules"
-	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
@@ -35,7 +34,6 @@ func (r *run) result() *record.Result {
 	result.Virtual = r.endedAt
 	result.Messages = r.calls
 	result.NotReached = r.skipped
-	result.Hints = sim.BusyLoopHints()
 	result.Rules.Unread = nil // Our own scenarios give that advice.
 	if r.failure == nil {
 		return result
@@ -48,7 +46,7 @@ func (r *run) result() *record.Result {
 	result.Failure = result.Failure.Explained(
 		r.explainBrokenRule(result),
 		result.Failure.Explanation(),
-		outcome.Explanation{Causes: result.Hints},
+		explainLoops(),
 		r.explainStall(result),
 	)
 	return result
@@ -89,6 +87,16 @@ func (r *run) explainBrokenRule(result *record.Result) (e outcome.Explanation) {
 			e.Causes = []string{fmt.Sprintf("before that, at %.6fs, a message violated %s: %s",
 				m.Event.At.Seconds(), m.Rule, strings.Join(m.Explained(), "\n"))}
 			return e
+		}
+	}
+	return e
+}
+
+// explainLoops names the goroutines that spin. The tester's check of a history can look like one.
+func explainLoops() (e outcome.Explanation) {
+	for _, place := range bubble.Loops() {
+		if !strings.Contains(place, "porcupine.") {
+			e.Causes = append(e.Causes, place+" is a busy loop")
 		}
 	}
 	return e

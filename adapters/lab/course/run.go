@@ -183,25 +183,33 @@ func (r *run) end(f *outcome.Failure) {
 }
 
 // fail ends the run with a message of the test, which may be "".
-func (r *run) fail(message string) {
+func (r *run) fail(message string) { r.end(r.failureHere(message)) }
+
+// failureHere returns the failure of a check on the caller's stack.
+func (r *run) failureHere(message string) *outcome.Failure {
 	breakpoint.Crashed()
-	stack := string(debug.Stack())
-	what := fmt.Sprintf("%s: %s\n  in %s",
-		r.test.Name, cmp.Or(strings.TrimSpace(message), "it failed without a message"), bubble.Foreign(stack))
-	r.end(&outcome.Failure{
-		Property: outcome.CourseTest, What: []string{what}, Quote: message, Line: failingLine(), Detail: stack,
-	})
+	lines := callingLines()
+	what := fmt.Sprintf("%s: %s (at %s)", r.test.Name,
+		cmp.Or(strings.TrimSpace(message), "it failed without a message"), strings.Join(lines, ", called from "))
+	return &outcome.Failure{
+		Property: outcome.CourseTest, What: []string{what}, Quote: message, Line: lines[0], Detail: string(debug.Stack()),
+	}
 }
 
-// failingLine returns the innermost line of the checkout on the caller's stack, such as "config.go:12".
-func failingLine() string {
+// callingLines returns the innermost lines of the checkout on the caller's stack, such as "config.go:12". There is at
+// least one.
+func callingLines() (lines []string) {
+	const maxLines = 2
 	var callers [16]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
 	for {
 		f, more := frames.Next()
 		isInCheckout := strings.HasPrefix(f.Function, Module+"/") && !strings.HasSuffix(f.Function, ".Fatalf")
-		if isInCheckout || !more {
-			return fmt.Sprintf("%s:%d", path.Base(f.File), f.Line)
+		if isInCheckout || !more && lines == nil {
+			lines = append(lines, fmt.Sprintf("%s:%d", path.Base(f.File), f.Line))
+		}
+		if !more || len(lines) == maxLines {
+			return lines
 		}
 	}
 }
@@ -222,7 +230,6 @@ func (r *run) panicked(value any) {
 
 // exited takes the place of os.Exit. Testers report some failures with log.Fatal.
 func (r *run) exited(status int) {
-	breakpoint.Crashed()
 	message := fmt.Sprint("exit status ", status)
 	r.mu.Lock()
 	if r.lastLine.At == time.Since(r.began) {
@@ -230,11 +237,7 @@ func (r *run) exited(status int) {
 	}
 	r.mu.Unlock()
 
-	stack := string(debug.Stack())
-	r.crashCaller(&outcome.Failure{
-		Property: outcome.CourseTest, Quote: message, Line: failingLine(), Detail: stack,
-		What: []string{fmt.Sprintf("%s: %s\n  in %s", r.test.Name, message, bubble.Foreign(stack))},
-	})
+	r.crashCaller(r.failureHere(message))
 	select {}
 }
 

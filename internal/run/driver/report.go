@@ -15,6 +15,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/run/report/markdown"
 	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/run/runfile"
+	"github.com/raftcheck/raftcheck/internal/run/saved"
 	"github.com/raftcheck/raftcheck/internal/run/worker"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 )
@@ -24,8 +25,8 @@ func (s *task) reportProblem(text string) {
 	s.reporter.Report(results.Line{Problem: &results.Problem{Where: s.Name(), Text: text}}, "")
 }
 
-// report reports a run. isNew means that it has failed for a new cause.
-func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool) {
+// report reports a run, and returns what it has reported. isNew means that it has failed for a new cause.
+func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool) results.Run {
 	// The answer comes from the implementation's process, so overwrite every field that is the driver's to set.
 	r.Report = ""
 	r.ReplayDir = ""
@@ -59,6 +60,7 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 		}
 	}
 	s.reporter.Report(results.Line{Run: &r.Run}, text)
+	return r.Run
 }
 
 // fullReport writes the files of a failed run. It returns a text that describes the failure, and says whether it
@@ -83,7 +85,7 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	switch isInSummary := shrinks || replayed != ""; {
 	case s.isSavedFailure(r.Run):
 		s.inheritCounts(r.Run)
-	case isInSummary && !s.plan.FailFast:
+	case isInSummary && !s.plan.FailFast && !(s.Scenario.IsForeign && s.plan.Seeds > saved.MinVariations):
 		s.measureBriefly(ctx, r.Run, filepath.Dir(r.Report))
 	}
 	return text

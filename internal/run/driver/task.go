@@ -67,6 +67,7 @@ type tally struct {
 	repeats       int                    // the number of latest runs in a row that failed for causes seen before
 	hasFailedFast bool                   // the latest run failed, and the plan has FailFast
 	quota         worker.Quota           // limits the full reports
+	foreign       []results.Run          // all runs, if the scenario [scenario.Scenario.IsForeign]
 	unseen        []raftiface.KnownIssue // the known issues that name this scenario, but have not shown yet
 }
 
@@ -80,6 +81,7 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 	}
 	t := s.runSeeds(ctx, first, seeds)
 	s.closeLogDir(ctx)
+	s.measureBySeeds(t.foreign)
 	if !t.hasFailedFast {
 		if err := s.accountForMissingSeeds(ctx, t, seeds); err != nil {
 			return err
@@ -110,7 +112,10 @@ func (s *task) runSeeds(ctx context.Context, first, seeds uint64) *tally {
 		r.Test = s.test
 		r.Excuse = s.ReasonToIgnore(r.Failure, r.Seed)
 		isNewCause := s.count(t, r.Run)
-		s.report(ctx, r, t.quota, isNewCause)
+		reported := s.report(ctx, r, t.quota, isNewCause)
+		if s.Scenario.IsForeign {
+			t.foreign = append(t.foreign, reported)
+		}
 		if t.hasFailedFast || t.repeats == sameFailures || s.policy.stopped.Err() != nil {
 			break
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"path/filepath"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
@@ -127,4 +128,26 @@ func (s *task) measureBriefly(ctx context.Context, failed results.Run, dir strin
 	}
 	f.Before, _ = s.measure(ctx, f, failed, saved.Counts{}, min(max(runs*failed.Wall, minTime), maxTime))
 	_ = f.Write(dir)
+}
+
+// measureBySeeds stores the failure rate of each saved run among the other seeds of a foreign test, if these are more
+// than its variations.
+func (s *task) measureBySeeds(runs []results.Run) {
+	for _, failed := range runs {
+		if failed.Report == "" || !failed.IsViolation() {
+			continue
+		}
+		dir := filepath.Dir(failed.Report)
+		f, err := saved.Read(dir)
+		if err != nil || f.Before.Total() >= len(runs)-1 {
+			continue
+		}
+		f.Before = saved.Counts{}
+		for _, other := range runs {
+			if other.Seed != failed.Seed {
+				countVariation(&f.Before, f, other, other.Signature == failed.Signature)
+			}
+		}
+		_ = f.Write(dir) // A replay tells the user if the counts are too low.
+	}
 }

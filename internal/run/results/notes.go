@@ -54,8 +54,13 @@ func (r *Results) hintNotes() (notes []Note) {
 	position := map[string]int{} // the largest number of hints that a run has ranked higher
 	priority := map[string]Priority{}
 	hasFailed := r.Verdict() == Failed // A hint may then name the cause.
+	first := map[string]string{}       // A program's hints quote its errors, whose numbers differ in each run.
 	for _, run := range r.Runs {
 		for i, hint := range run.Hints {
+			if key := variableNumbers.ReplaceAllString(hint, ""); run.Program != nil {
+				first[key] = cmp.Or(first[key], hint)
+				hint = first[key]
+			}
 			runs[hint]++
 			position[hint] = max(position[hint], i)
 			if run.Program == nil && !hasFailed {

@@ -83,13 +83,15 @@ func (e example) firstFailure(mutants []*mutant, flags ...string) (run results.R
 		"-raft.seeds=0", "-raft.procs=1", "-raft.artifacts=" + artifacts,
 	}, flags...)...)
 	command.Env = append(switchOn(idsOf(mutants)), "GOWORK="+e.workspace)
-	output, testErr := command.CombinedOutput()
+	output, _ := command.CombinedOutput() // The results say more than the exit status.
 	found, err := results.Read(artifacts)
 	require.NoError(e.t, err, "%s", output)
 
 	i := slices.IndexFunc(found.Runs, results.Run.Failed)
 	if i < 0 {
-		require.NoError(e.t, testErr, "%s", output)
+		for _, gap := range found.Gaps() { // Such a mutant may hide the others of its group.
+			printf(e.t, "with %v, the test is incomplete: %s", idsOf(mutants), gap.Text)
+		}
 		return run, false
 	}
 	return found.Runs[i], true

@@ -119,7 +119,7 @@ func (o *options) excludes(suite, name string) (reason string, isExcluded bool) 
 	tests := o.courseTests
 	switch {
 	case !results.IsCourseSuite(suite):
-		if tests.hasRaftTests() && !o.IsSet("run") && slices.Contains(imitations, suite+"/"+name) {
+		if tests.hasRaftTests() && !o.IsSet("run") && !o.grade && slices.Contains(imitations, suite+"/"+name) {
 			return "the course's own tests check its bounds", true
 		}
 		return profile.Excludes(suite, name)

@@ -14,6 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/scenario/catalog"
 	"github.com/raftcheck/raftcheck/suites/agreement"
 	"github.com/raftcheck/raftcheck/suites/election"
+	"github.com/raftcheck/raftcheck/suites/kv"
 	"github.com/raftcheck/raftcheck/suites/shards"
 )
 
@@ -23,9 +24,13 @@ type courseTest struct {
 	pkg      string // as in the student's checkout
 	function string
 	// part is from partA to partD for a test of the Raft, and otherwise "".
-	part     string
-	isSingle bool // it tests a service without a Raft
+	part string
+	// service is our suite for what any other test tests.
+	service string
 }
+
+// isSingle reports whether the test is for a service without a Raft.
+func (t courseTest) isSingle() bool { return (&service{suite: t.service}).isSingle() }
 
 // courseTests are the tests for the packages that a student has written.
 type courseTests struct {
@@ -51,16 +56,16 @@ func findCourseTests(student, from *checkout) *courseTests {
 	}
 	hasRaft := course.Test{HasOneRaft: true}
 	if p, ok, _ := written.findPackage("kvraft1/rsm"); student.graded && ok || p.selects("Start") {
-		t.add(courseTest{pkg: written.counterpart(p.name, student), Test: hasRaft})
+		t.add(courseTest{pkg: written.counterpart(p.name, student), Test: hasRaft, service: kv.Suite.Name})
 	}
 	if p, ok, _ := written.findPackage("shardctrler", "shardmaster"); ok &&
 		(student.graded || !p.hasEmptyMethod("Query", 2)) {
-		t.add(courseTest{pkg: written.counterpart(p.name, student), Test: hasRaft})
+		t.add(courseTest{pkg: written.counterpart(p.name, student), Test: hasRaft, service: shards.Suite.Name})
 	}
 	for _, s := range written.services {
 		if student.graded || s.problem != unwritten {
 			kind := course.Test{HasOneRaft: !s.isSingle() && s.suite != shards.Suite.Name}
-			t.add(courseTest{pkg: written.counterpart(s.pkg, student), Test: kind, isSingle: s.isSingle()})
+			t.add(courseTest{pkg: written.counterpart(s.pkg, student), Test: kind, service: s.suite})
 		}
 	}
 	return t

@@ -276,7 +276,7 @@ func TestUntestedPackagesAreNamed(t *testing.T) {
 		require.NoError(t, err)
 		module := t.TempDir()
 		require.NoError(t, assemble(c, module))
-		return c.untested(module)
+		return c.untested(module, nil)
 	}
 	require.Empty(t, untested("testdata/2024"))
 	require.Empty(t, untested("testdata/2026"))

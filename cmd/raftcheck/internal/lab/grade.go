@@ -38,6 +38,9 @@ type grade struct {
 	Score  int     `json:"score"`
 	Output string  `json:"output"`
 	Tests  []entry `json:"tests"`
+	// These are "text", because Gradescope would read the submission's words as HTML.
+	OutputFormat     string `json:"output_format"`
+	TestOutputFormat string `json:"test_output_format"`
 }
 
 // An entry is a part of the lab with its points, or a violated property.
@@ -54,6 +57,7 @@ type entry struct {
 type exam struct {
 	scenarios  []string // full names
 	find       func(name string) (scenario.Scenario, error)
+	tests      *courseTests
 	seeds      int
 	isPartA    bool     // no replica restarts
 	unassigned []string // parts that do not count; see [checkout.unassignedParts]
@@ -62,7 +66,7 @@ type exam struct {
 // exam returns what the flags ask for. Without a choice of scenarios, that is all that the checkout's edition of the
 // course assigns.
 func (o *options) exam() exam {
-	e := exam{scenarios: o.Chosen(), find: o.Find, seeds: int(o.Seeds), isPartA: o.part == partA}
+	e := exam{scenarios: o.Chosen(), find: o.Find, tests: o.courseTests, seeds: int(o.Seeds), isPartA: o.part == partA}
 	if !o.grade || o.Run != "" || o.Schedule != "" {
 		return e
 	}
@@ -80,25 +84,35 @@ type part struct {
 	notReached     int      // the other scenarios: no seed has reached their situation
 	violated       []string // properties
 	keepsLog       bool     // see mustShrink
+
+	courseTests  int
+	failedCourse []string // the names of those tests
 }
 
 const snapshotPart = "part D: snapshots"
+
+var partNames = map[string]string{
+	partA: "part A: elections", partB: "part B: log", partC: "part C: persistence", partD: snapshotPart,
+}
 
 func servicePart(suite string) string { return "suite " + suite }
 
 // partOf returns the name of the part that a scenario tests.
 func (e exam) partOf(suite string, sc scenario.Scenario) string {
 	switch {
+	case sc.IsForeign:
+		test := e.tests.find(sc.Name)
+		return cmp.Or(partNames[test.part], servicePart(test.service))
 	case isService(suite):
 		return servicePart(suite)
 	case sc.Needs.Snapshots || suite == snapshot.Suite.Name:
 		return snapshotPart
 	case sc.ElectionsOnly && (sc.Volatile || e.isPartA):
-		return "part A: elections"
+		return partNames[partA]
 	case sc.Volatile:
-		return "part B: log"
+		return partNames[partB]
 	case suite == persistence.Suite.Name:
-		return "part C: persistence"
+		return partNames[partC]
 	}
 	return "parts A to C together"
 }
@@ -111,7 +125,7 @@ func (e exam) parts(r *results.Results) (all []*part, err error) {
 			return nil, err
 		}
 		suite, _, _ := strings.Cut(name, "/")
-		if !isGraded(suite, sc) || slices.Contains(e.unassigned, e.partOf(suite, sc)) {
+		if !sc.IsForeign && !isGraded(suite, sc) || slices.Contains(e.unassigned, e.partOf(suite, sc)) {
 			continue
 		}
 		i := slices.IndexFunc(all, func(p *part) bool { return p.name == e.partOf(suite, sc) })
@@ -120,7 +134,11 @@ func (e exam) parts(r *results.Results) (all []*part, err error) {
 			all = append(all, &part{name: e.partOf(suite, sc)})
 		}
 		runs := slices.DeleteFunc(slices.Clone(r.Runs), func(run results.Run) bool { return run.Name() != name })
-		all[i].add(runs, e.seeds, slices.Contains(mustShrink, name))
+		if sc.IsForeign {
+			all[i].addCourseTest(sc.Name, runs, e.seeds)
+		} else {
+			all[i].add(runs, e.seeds, slices.Contains(mustShrink, name))
+		}
 	}
 	slices.SortFunc(all, func(a, b *part) int { return cmp.Compare(a.name, b.name) })
 	return all, nil
@@ -171,6 +189,14 @@ func (p *part) add(runs []results.Run, seeds int, checksSize bool) {
 	}
 }
 
+// addCourseTest adds the runs of a course's test, which must pass with all seeds.
+func (p *part) addCourseTest(name string, runs []results.Run, seeds int) {
+	p.courseTests++
+	if len(runs) < seeds || slices.ContainsFunc(runs, results.Run.Failed) {
+		p.failedCourse = append(p.failedCourse, name)
+	}
+}
+
 func (p *part) addViolation(run results.Run) {
 	if run.Failed() && !run.IsInconclusive() && !slices.Contains(p.violated, violationOf(run)) {
 		p.violated = append(p.violated, violationOf(run))
@@ -180,6 +206,9 @@ func (p *part) addViolation(run results.Run) {
 // violationOf names what a failed run has violated. The consequences of a broken rule have the name of that rule. Other
 // bugs are named in only some of their runs, so they would count twice.
 func violationOf(run results.Run) string {
+	if results.IsCourseSuite(run.Suite) {
+		return run.Scenario
+	}
 	if run.Failure.Bug == rules.OneVoteAcrossCrash {
 		return string(outcome.OneVote)
 	}
@@ -191,11 +220,24 @@ func violationOf(run results.Run) string {
 
 func (p *part) scenarios() int { return p.passed + p.failed + p.undecided + p.notReached }
 
-// percent returns the share of its points that the part gets. Code that does nothing passes some scenarios, and
+// percent returns the share of its points that the part gets. Each test of the course that fails takes an equal share
+// of what the scenarios give.
+func (p *part) percent() int {
+	if p.courseTests == 0 {
+		return p.scenarioPercent()
+	}
+	percent := 100
+	if p.scenarios() > 0 {
+		percent = p.scenarioPercent()
+	}
+	return percent * (p.courseTests - len(p.failedCourse)) / p.courseTests
+}
+
+// scenarioPercent is percent without the course's tests. Code that does nothing passes some scenarios, and
 // violates few properties. So points begin where half of the scenarios pass.
 //
 // Only scenarios that pass earn points. A correct Raft can miss a few situations, so three quarters of them suffice.
-func (p *part) percent() int {
+func (p *part) scenarioPercent() int {
 	if p.passed == 0 || p.keepsLog {
 		return 0
 	}
@@ -219,6 +261,12 @@ func (p *part) entry(points float64) entry {
 	if len(p.violated) > 0 {
 		e.Output += "; violated: " + strings.Join(p.violated, ", ")
 	}
+	if p.courseTests > 0 {
+		e.Output += fmt.Sprintf("; %d of the course's %d tests passed", p.courseTests-len(p.failedCourse), p.courseTests)
+	}
+	if len(p.failedCourse) > 0 {
+		e.Output += ", but not " + strings.Join(p.failedCourse, ", ")
+	}
 	if p.keepsLog {
 		e.Output += "; the saved Raft state is not shown to shrink after snapshots"
 	}
@@ -240,7 +288,7 @@ func (e exam) write(dir string, r *results.Results) error {
 			"%s. Use -run to choose the parts yourself.\n", strings.Join(e.unassigned, ", "))
 	}
 	r.WriteSummary(&summary)
-	g := grade{Output: summary.String(), Tests: []entry{}}
+	g := grade{Output: summary.String(), Tests: []entry{}, OutputFormat: "text", TestOutputFormat: "text"}
 	for _, p := range parts {
 		g.Score += p.percent()
 		g.Tests = append(g.Tests, p.entry(100/float64(len(parts))))

@@ -166,7 +166,7 @@ func (o *options) isInPart(sc scenario.Scenario) bool {
 	}
 	if sc.IsForeign {
 		test := o.courseTests.find(sc.Name)
-		return test.part != "" && test.part <= o.part || o.isPartFound && test.isSingle
+		return test.part != "" && test.part <= o.part || o.isPartFound && test.isSingle()
 	}
 	switch {
 	case sc.Service != nil:
@@ -284,18 +284,14 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 	// The lock of the observer would hide races, and a profile would count the inserted statements.
 	c.reports = !o.race && !o.grade && !o.cover
 	c.services = slices.DeleteFunc(c.services, func(s *service) bool { return !o.Has(s.suite) })
-	if err := assemble(c, b.dir); err != nil {
-		return target, err
-	}
-	description, more, err := b.buildAndExamine(ctx, c)
-	if err != nil {
-		return target, err
-	}
-	notes = slices.Concat(notes, more, c.untested(b.dir))
-	exists := func(*ast.FuncDecl) bool { return true }
-	if c.hasMethod("InstallSnapshot", exists) && !c.hasMethod("Snapshot", exists) {
-		notes = append(notes,
-			"The Raft has no Snapshot method, so snapshots can only be tested through a key-value server.")
+	var description glue.Description
+	if slices.ContainsFunc(o.Chosen(), isOwnScenario) {
+		var more []string
+		description, more, err = o.buildSuites(ctx, b, c)
+		if err != nil {
+			return target, err
+		}
+		notes = append(notes, more...)
 	}
 	services := map[string]raftiface.Implementation{}
 	tested := []string{c.raftDir()}
@@ -343,7 +339,7 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 			return notes
 		},
 	}
-	more, err = o.addCourse(ctx, b, &target)
+	more, err := o.addCourse(ctx, b, &target)
 	if err != nil {
 		return target, err
 	}
@@ -353,6 +349,23 @@ func (o *options) prepare(ctx context.Context, temp process.Temp) (target launch
 		return target, os.Mkdir(target.Coverage.Dir, 0o777)
 	}
 	return target, nil
+}
+
+func isOwnScenario(name string) bool { return !results.IsCourseSuite(path.Dir(name)) }
+
+// buildSuites builds the test binary for raftcheck's own scenarios. It also returns notes.
+func (o *options) buildSuites(ctx context.Context, b *builder, c *checkout) (glue.Description, []string, error) {
+	if err := assemble(c, b.dir); err != nil {
+		return glue.Description{}, nil, err
+	}
+	description, notes, err := b.buildAndExamine(ctx, c)
+	notes = append(notes, c.untested(b.dir, o.chosenPackages())...)
+	exists := func(*ast.FuncDecl) bool { return true }
+	if c.hasMethod("InstallSnapshot", exists) && !c.hasMethod("Snapshot", exists) {
+		notes = append(notes,
+			"The Raft has no Snapshot method, so snapshots can only be tested through a key-value server.")
+	}
+	return description, notes, err
 }
 
 // describeService describes the service in a directory, which a suite tests.

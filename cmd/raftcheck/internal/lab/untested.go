@@ -15,8 +15,8 @@ var supportDirs = []string{
 }
 
 // untested returns a note with the packages beside the Raft that are not in the generated module, if there are any.
-// It also names package rsm if the module has it, since the lab has tests for that package alone.
-func (c *checkout) untested(module string) (notes []string) {
+// It leaves out those that the course's tests cover, with the packages below them.
+func (c *checkout) untested(module string, byCourse []string) (notes []string) {
 	hasCode := func(root, pkg string) bool {
 		files, _ := fs.Glob(os.DirFS(root+"/"+pkg), "*.go")
 		return len(files) > 0
@@ -29,6 +29,7 @@ func (c *checkout) untested(module string) (notes []string) {
 			isSupport := func(s string) bool { return slices.Contains(supportDirs, s) }
 			switch {
 			case !hasCode(c.root, pkg) || slices.ContainsFunc(strings.Split(dir, "/"), isSupport):
+			case slices.Contains(byCourse, pkg) || slices.Contains(byCourse, path.Dir(pkg)) && path.Base(pkg) != "rsm":
 			case !hasCode(module, pkg):
 				names = append(names, dir)
 			case path.Base(dir) == "rsm":
