@@ -103,11 +103,21 @@ func (s *Stream) release() {
 	s.node.net.mu.Lock()
 	defer s.node.net.mu.Unlock()
 	s.holds--
-	if s.holds > 0 || len(s.queue) == 0 {
-		return
+	if s.holds == 0 {
+		s.passLocked(len(s.queue))
 	}
-	wasBlocked := s.queue[0].isHeld
-	for _, d := range s.queue {
+}
+
+// Pass lets the first n messages of the stream through, in spite of its holds.
+func (s *Stream) Pass(n int) {
+	s.node.net.mu.Lock()
+	defer s.node.net.mu.Unlock()
+	s.passLocked(min(n, len(s.queue)))
+}
+
+func (s *Stream) passLocked(n int) {
+	wasBlocked := n > 0 && s.queue[0].isHeld
+	for _, d := range s.queue[:n] {
 		d.isHeld = false
 	}
 	if wasBlocked {

@@ -66,6 +66,7 @@ type ProgramFaults interface {
 	StallConnection(server, bytes int, d time.Duration)
 	BreakConnection(server, bytes int, d time.Duration)
 	HoldReplies(server int)
+	PassReplies(n int)
 	ReleaseReplies()
 	SlowSyncs(server int, maxDelay time.Duration)
 	FillDisk(server int)

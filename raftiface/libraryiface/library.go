@@ -89,7 +89,7 @@ type Replica struct {
 	// Status returns the current term, and whether the node believes that it leads in that term.
 	Status func() (term uint64, isLeader bool)
 	// Add and Remove make a node a voter, or remove it from the cluster. They come together. Each is repeated at all
-	// members until it succeeds, so it must succeed if there is nothing left to do.
+	// members until it succeeds, so it must succeed if there is nothing left to do. The peer to remove may be dead.
 	Add, Remove func(ctx context.Context, peer Peer) error
 	// Transfer asks this node to transfer its leadership.
 	Transfer func(ctx context.Context, to Peer) error

@@ -52,6 +52,7 @@ type Report struct {
 type Status struct {
 	Term     uint64
 	IsLeader bool
+	Question int // see [Order.AskStatus]
 }
 
 // A Message has the arguments of [libraryiface.Node.Report].
@@ -69,7 +70,7 @@ type Option struct {
 // An Order is a message from the test. One of its fields is set.
 type Order struct {
 	Answer    *int   `json:",omitempty"`
-	AskStatus bool   `json:",omitempty"`
+	AskStatus int    `json:",omitempty"` // the number of the question, from 1
 	Propose   string `json:",omitempty"` // the ID of a command that no client knows of
 }
 

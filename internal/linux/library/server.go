@@ -98,8 +98,10 @@ func (s *server) shutDownAfter(terminated <-chan os.Signal) {
 
 func (s *server) obey(order Order) {
 	<-s.started
-	if order.AskStatus {
-		s.control.report(Report{Status: new(s.status())})
+	if order.AskStatus != 0 {
+		status := s.status()
+		status.Question = order.AskStatus
+		s.control.report(Report{Status: &status})
 		return
 	}
 

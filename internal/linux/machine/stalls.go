@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/raftcheck/raftcheck/labrpc"
 )
 
 // These faults hit single connections between servers, while their other connections work.
@@ -25,7 +27,12 @@ type stalls struct {
 	next         *Stall   // has not begun; its Bytes count down
 	releases     []func() // of the stalls that have begun; each may be called again
 	holdsReplies bool     // see [Machine.HoldReplies]
-	replies      []func() // release the held replies
+	replies      []heldStream
+}
+
+type heldStream struct {
+	stream  *labrpc.Stream
+	release func()
 }
 
 // StallConnection replaces the stall that has not begun yet, if there is one.
@@ -53,11 +60,19 @@ func (m *Machine) HoldReplies() {
 // ReleaseReplies reverts [Machine.HoldReplies].
 func (m *Machine) ReleaseReplies() {
 	defer m.lock()()
-	for _, release := range m.stalls.replies {
-		release()
+	for _, held := range m.stalls.replies {
+		held.release()
 	}
 	m.stalls.replies = nil
 	m.stalls.holdsReplies = false
+}
+
+// PassReplies lets n packets through on each connection whose replies are held.
+func (m *Machine) PassReplies(n int) {
+	defer m.lock()()
+	for _, held := range m.stalls.replies {
+		held.stream.Pass(n)
+	}
 }
 
 // EndStalls ends the stalls of the machine now, and cancels the one that has not begun.
@@ -79,7 +94,7 @@ func (e *endpoint) isBetweenServers() bool {
 // holdRepliesIfDue applies [Machine.HoldReplies] to the connection that an endpoint has dialed.
 func (e *endpoint) holdRepliesIfDue() {
 	if e.stalls.holdsReplies && e.isBetweenServers() {
-		e.stalls.replies = append(e.stalls.replies, e.peer.stream.Hold())
+		e.stalls.replies = append(e.stalls.replies, heldStream{e.peer.stream, e.peer.stream.Hold()})
 	}
 }
 

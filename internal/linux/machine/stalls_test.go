@@ -32,7 +32,8 @@ func TestOnlyRepliesAreHeld(t *testing.T) {
 		require.Contains(b, b.printed(0, 0), "read 10 <nil> after 0s")
 		require.Equal(b, "wrote 10 <nil>", b.printed(1, 0))
 
-		b.net.Sleep(5 * time.Second)
+		b.Machine(1).PassReplies(1) // The data arrive, but not the FIN.
+		require.Empty(b, b.printed(1, 5*time.Second))
 		b.Machine(1).ReleaseReplies()
 		require.Equal(b, "read 20 <nil> after 5s", b.printed(1, time.Second))
 	})

@@ -51,6 +51,14 @@ func startJournal(n libraryiface.Node) (libraryiface.Replica, error) {
 		return replica, errors.New("no such option")
 	case "hangs":
 		time.Sleep(time.Hour)
+	case "term 0":
+		replica.Status = func() (uint64, bool) { return 0, true }
+	case "slow Status", "hanging Status":
+		delay := map[string]time.Duration{"slow Status": 200 * time.Millisecond, "hanging Status": time.Hour}[j.bug]
+		replica.Status = func() (uint64, bool) {
+			time.Sleep(delay)
+			return 1, true
+		}
 	case "applies its own entry":
 		n.Machine.Apply([]byte("configuration"))
 	}
@@ -127,6 +135,7 @@ func TestLibrary(t *testing.T) {
 
 	correct := run("", commitAndReboot)
 	require.Nil(t, correct.Failure)
+	require.Nil(t, run("slow Status", commitAndReboot).Failure)
 	require.Equal(t, map[string]string{"ReturnsResults": "false"}, correct.Choices)
 	require.Equal(t, correct.Trace.Hash(), run("", commitAndReboot).Trace.Hash())
 
@@ -137,6 +146,8 @@ func TestLibrary(t *testing.T) {
 	}{
 		{"no Propose", outcome.ContractProgram, "without Propose"},
 		{"only Add", outcome.ContractProgram, "Want both or none"},
+		{"term 0", outcome.ContractProgram, "Want its current term"},
+		{"hanging Status", outcome.ContractProgram, "Want it to return at once"},
 		{"fails", outcome.ContractProgram, "no such option"},
 		{"hangs", outcome.ContractProgram, "Start did not return"},
 		{"applies its own entry", outcome.ContractProgram, `Propose was never given.*"configuration"`},

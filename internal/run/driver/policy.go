@@ -62,7 +62,7 @@ const (
 // fatalProperties are the properties whose violation in the first runs ends a test.
 var fatalProperties = []outcome.Property{
 	outcome.ContractStuck, outcome.NoPanic, outcome.NoExit, outcome.ContractMake, outcome.ContractApplyMsg,
-	outcome.ContractRPC,
+	outcome.ContractRPC, outcome.ContractProgram,
 	outcome.ResourceLimit, outcome.ClientError, outcome.LibraryGuarantee,
 }
 

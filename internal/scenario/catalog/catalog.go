@@ -91,8 +91,8 @@ var missingInLibrary = map[string]string{
 	"Program.AnyClocks":         "Library.AnyClocks",
 	"Program.Leaves":            "Replica.Add and Remove",
 	"Program.Admin":             "Replica.Snapshot or Transfer",
-	"Program.UpgradeFrom":       "a whole server",
-	"Program.DetectsCorruption": "a whole server",
+	"Program.UpgradeFrom":       "a Program",
+	"Program.DetectsCorruption": "a Program",
 }
 
 func forLibrary(sc scenario.Scenario, hasStatus bool) scenario.Scenario {

@@ -96,6 +96,8 @@ const (
 	BreakConnection Kind = "break-connection"
 	// HoldReplies delays what arrives on the connections that a Replica dials.
 	HoldReplies Kind = "hold-replies"
+	// PassReplies lets the first Count held packets of each connection arrive.
+	PassReplies Kind = "pass-replies"
 	// ReleaseReplies reverts HoldReplies for all replicas.
 	ReleaseReplies Kind = "release-replies"
 )

@@ -15,7 +15,7 @@ func (g *generator) connections() Schedule {
 	at := g.randomDuration(300*time.Millisecond, time.Second)
 	faults := []fault{
 		(*generator).stallMessages, (*generator).stallMessages, (*generator).stallSnapshot,
-		(*generator).holdReplies, (*generator).holdReplies, (*generator).holdReplies,
+		(*generator).holdReplies, (*generator).holdReplies, (*generator).cutLateReplies, (*generator).cutLateReplies,
 	}
 	for _, i := range g.rand.Perm(len(faults)) {
 		at = g.add(faults[i](g, at), Action{Do: Probe})
@@ -77,4 +77,26 @@ func (g *generator) holdReplies(at Moment) Moment {
 	// A reply that is still unread can be taken for an answer in the next election.
 	at = g.addOn(at+g.randomDuration(time.Millisecond, 500*time.Millisecond), Isolate, Leader)
 	return g.heal(at + g.outage())
+}
+
+// cutLateReplies lets a former leader learn of the new term from the first of several replies, on a connection that
+// then stalls or fails. Its goroutines are delayed meanwhile.
+func (g *generator) cutLateReplies(at Moment) Moment {
+	g.add(at, Action{Do: Await, For: Moment(time.Millisecond)}) // discards earlier triggers
+	g.add(at, Action{Do: Block, Replica: new(Leader), Messages: BlockOutbound, Earlier: sim.Deliver})
+	g.addOn(at, HoldReplies, Victim)
+	g.add(at, Action{Do: Write, Count: g.Replicas})
+	if g.oneIn(2) { // Otherwise it keeps its term.
+		g.add(at, Action{Do: Await, On: []triggers.Trigger{triggers.Elected}, For: Moment(2 * time.Second)})
+	}
+
+	at += g.randomDuration(time.Millisecond, 300*time.Millisecond)
+	g.add(at, Action{Do: Stall, Count: 2 << g.rand.IntN(3), For: g.randomDuration(time.Millisecond, time.Second)})
+	g.add(at, Action{Do: Unblock, Earlier: sim.Deliver})
+	at = g.add(at+g.randomDuration(time.Millisecond, 20*time.Millisecond), Action{Do: PassReplies, Count: g.intIn(1, 3)})
+	if g.oneIn(2) {
+		g.addOn(at+g.randomDuration(time.Millisecond, 100*time.Millisecond), Reset, Victim)
+	}
+	at = g.add(at+g.outage()+100*Moment(time.Millisecond), Action{Do: Stall, Count: 1})
+	return g.add(at, Action{Do: ReleaseReplies})
 }

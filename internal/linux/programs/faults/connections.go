@@ -69,3 +69,13 @@ func (f *Injector) ReleaseReplies() {
 		}
 	})
 }
+
+// PassReplies lets the first n held packets of each connection arrive.
+func (f *Injector) PassReplies(n int) {
+	text := fmt.Sprintf("let %d of the held packets of each connection arrive", n)
+	f.sim.Inject("pass-replies", nil, text, func() {
+		for _, s := range f.cluster.Servers {
+			s.Machine.PassReplies(n)
+		}
+	})
+}

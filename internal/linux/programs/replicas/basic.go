@@ -23,13 +23,17 @@ type basic struct {
 	prober   *probe.Prober
 }
 
-// Basic returns the cluster for a scenario that was written for a Raft. The replicas must have a Status.
+// Basic returns the cluster for a scenario that was written for a Raft.
 func (r *Replicas) Basic(w *workload.Workload, p *probe.Prober) cluster.Basic {
+	r.sim.Require(r.Offer().Status, "the scenario needs Replica.Status")
 	b := &basic{Replicas: r, workload: w, prober: p}
 	// TCP and the library's own dialing back off during an outage, which no declared timing covers.
 	b.Leaders = cluster.NewLeaders(r.sim, b.state, r.cluster.LivenessTimeout())
 	return cluster.Basic{Sim: r.sim, Replicas: b}
 }
+
+// statusTimeout is how long a server may take to call Status a few times.
+const statusTimeout = time.Second
 
 // state asks a server for its status. ok is false if it is down, paused or still starting.
 func (b *basic) state(server int) (term int, isLeader, ok bool) {
@@ -41,17 +45,31 @@ func (b *basic) state(server int) (term int, isLeader, ok bool) {
 	answer := make(chan library.Status, 1)
 	b.mu.Lock()
 	b.statuses[server] = answer
+	b.questions++
+	question := b.questions
+	hasAnswered := slices.ContainsFunc(b.known, func(s *library.Status) bool { return s != nil })
 	b.mu.Unlock()
 
-	b.order(server, library.Order{AskStatus: true})
-	status, ok := sim.Receive(b.sim, scenarioCaller, answer, workload.IsLeaderTimeout)
+	b.order(server, library.Order{AskStatus: question})
+	status, ok := sim.Receive(b.sim, scenarioCaller, answer, statusTimeout)
 	b.sim.Step()
+	if !ok && !hasAnswered && b.sim.FaultsInEffect() == 0 {
+		b.sim.Fail(outcome.ContractProgram,
+			fmt.Sprintf("on server %d, two calls of Status took more than %v. Want it to return at once", server,
+				statusTimeout))
+	}
 	return int(status.Term), status.IsLeader, ok
 }
 
+// Term returns the latest term that a server has shown.
 func (b *basic) Term(server int) int {
-	term, _, _ := b.state(server)
-	return term
+	b.state(server)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.known[server] == nil {
+		return 0
+	}
+	return int(b.known[server].Term)
 }
 
 func (b *basic) IsLeader(server int) bool {

@@ -35,6 +35,8 @@ type Replicas struct {
 	ids       []int                 // by server
 	offers    []*library.Offer      // by server; nil until Start has returned for the first time
 	statuses  []chan library.Status // by server, for the latest question; each is nil or has capacity 1
+	questions int                   // the number of that question
+	known     []*library.Status     // by server, the latest answer or nil
 	leaders   map[uint64]int        // by term
 	rejected  map[string]bool       // see [library.Report.Rejected]
 	proposals []string              // the IDs of the scenario's commands
@@ -47,7 +49,11 @@ func New(s *sim.Sim, c *servers.Cluster) *Replicas {
 		sim: s, cluster: c, sequence: sequence.New(s.Size()), offers: make([]*library.Offer, s.Size()),
 		statuses: make([]chan library.Status, s.Size()), leaders: map[uint64]int{}, rejected: map[string]bool{},
 	}
-	r.messages = messages{sent: map[string]*trace.Message{}, lastKinds: map[int]raftiface.MessageKind{}}
+	r.messages = messages{
+		sent: map[string][]*trace.Message{}, lastKinds: map[int]raftiface.MessageKind{},
+		wasSent: map[raftiface.MessageKind]bool{}, hasArrived: map[raftiface.MessageKind]bool{},
+	}
+	r.known = make([]*library.Status, s.Size())
 	for server := range s.Size() {
 		r.ids = append(r.ids, server+1)
 	}
@@ -165,12 +171,16 @@ func (r *Replicas) check(server int, report library.Report) *outcome.Failure {
 
 // recordStatus passes a status to the scenario, if that is still waiting. The caller holds r.mu.
 func (r *Replicas) recordStatus(server int, status library.Status) *outcome.Failure {
-	select {
-	case r.statuses[server] <- status:
-	default:
+	r.known[server] = &status
+	if status.Question == r.questions {
+		r.statuses[server] <- status
 	}
 	if !status.IsLeader {
 		return nil
+	}
+	if status.Term == 0 {
+		return new(r.sim.Failure(outcome.ContractProgram,
+			fmt.Sprintf("the Status of server %d says that it leads term 0. Want its current term", server)))
 	}
 	if other, ok := r.leaders[status.Term]; ok && other != server {
 		return new(r.sim.Failure(outcome.ElectionSafety,
