@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"path"
 
@@ -110,9 +111,16 @@ func Args() []string {
 // ParseFlags takes the place of flag.Parse. It sets only the flags that change, because other processes are reading
 // the same variables. All servers of a test have the same flags.
 func ParseFlags() {
-	own := flag.NewFlagSet("", flag.ExitOnError)
+	args := Args()[1:]
+	own := flag.NewFlagSet("", flag.ContinueOnError)
+	unlock := current.lock()
 	flag.VisitAll(func(f *flag.Flag) { own.Var(lazyFlag{f.Value}, f.Name, f.Usage) })
-	_ = own.Parse(Args()[1:]) // It exits after an error.
+	own.SetOutput(io.Discard) // Printing needs the lock.
+	err := own.Parse(args)
+	unlock()
+	if err != nil {
+		log.Fatal(err)
+	}
 }
 
 type lazyFlag struct{ flag.Value }

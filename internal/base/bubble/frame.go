@@ -112,6 +112,9 @@ func (f frame) importPath() string {
 
 // isStandard reports whether the frame belongs to the standard library.
 func (f frame) isStandard() bool {
+	if f.function == project.Module+"/adapters/lab/course.Now" { // A lab's source says time.Now.
+		return true
+	}
 	first, _, _ := strings.Cut(f.importPath(), "/")
 	if strings.ContainsAny(first, ".%") { // Only import paths outside the standard library begin with a domain.
 		return false

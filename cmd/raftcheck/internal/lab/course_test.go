@@ -1,0 +1,211 @@
+package lab
+
+import (
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/check/outcome"
+	"github.com/raftcheck/raftcheck/internal/run/cli"
+	"github.com/raftcheck/raftcheck/internal/run/results"
+	"github.com/raftcheck/raftcheck/internal/run/saved"
+)
+
+// withTester adds directories of testdata/tester or testdata/daemons to a checkout.
+func withTester(t *testing.T, checkout string, dirs ...string) string {
+	for _, dir := range dirs {
+		files := os.DirFS(filepath.Join("testdata", dir))
+		names, err := fs.Glob(files, "*.go")
+		require.NoError(t, err)
+		for _, name := range names {
+			text, err := fs.ReadFile(files, name)
+			require.NoError(t, err)
+			writeFile(t, filepath.Join(checkout, "src", filepath.Base(dir), name), string(text))
+		}
+	}
+	return checkout
+}
+
+func courseLab(t *testing.T, change ...string) string {
+	return withTester(t, checkoutOf(t, "2024", change...), "tester/labrpc", "tester/labgob", "tester/raft")
+}
+
+func daemonLab(t *testing.T, change ...string) string {
+	return withTester(t, checkoutOf(t, "2026", change...),
+		"tester/labrpc", "tester/labgob", "daemons/tester1", "daemons/main", "daemons/raft1")
+}
+
+// resultsOf runs the subcommand without further seeds.
+func resultsOf(t *testing.T, args ...string) (r *results.Results, stdout string) {
+	t.Helper()
+	_, stdout, stderr := lab(t, args...)
+	_, dir, _ := strings.Cut(strings.Split(stdout, "\n")[0], "Results: ")
+	r, err := results.Read(dir)
+	require.NoError(t, err, stdout+stderr)
+	return r, stdout
+}
+
+func TestPartsChooseTheCoursesTests(t *testing.T) {
+	dir := courseLab(t)
+	writeFile(t, filepath.Join(dir, "src", "raft", "unit_test.go"),
+		"package raft\nimport \"testing\"\nfunc TestOfTheStudent3A(t *testing.T) { t.Fatal() }")
+	for part, want := range map[string]int{partA: 2, partB: 3, partC: 4, partD: 5} {
+		o, err := parse([]string{"-part", part, "-run", "course/", dir}, os.Stderr)
+		require.NoError(t, err)
+		require.Len(t, o.Chosen(), want, part)
+	}
+
+	o, err := parse([]string{dir}, os.Stderr)
+	require.NoError(t, err)
+	require.Equal(t, "course/TestStableLeader3A", o.Chosen()[0])
+	_, isExcluded := o.excludes("agreement", "Count")
+	require.True(t, isExcluded, "the course's tests have their own bounds")
+
+	require.Equal(t, []string{partA, partB, partC},
+		[]string{partOfTest("TestReElection"), partOfTest("TestBackup"), partOfTest("TestPersist1")})
+}
+
+func TestASeedDecidesTheCoursesTests(t *testing.T) {
+	for _, dir := range []string{courseLab(t), daemonLab(t)} {
+		before := contents(t, dir)
+		first, stdout := resultsOf(t, "-run", "course/", "-seeds", "2", dir)
+		require.Equal(t, results.Passed, first.Verdict(), stdout)
+		require.Equal(t, before, contents(t, dir))
+		require.NotEqual(t, first.Runs[0].Trace, first.Runs[1].Trace)
+
+		second, _ := resultsOf(t, "-run", "course/", "-seed", "2", dir)
+		for i, run := range second.Runs {
+			require.Positive(t, run.MessagesRead, run.Name())
+			require.Equal(t, first.Runs[2*i+1].Trace, run.Trace, run.Name())
+		}
+	}
+}
+
+// All replicas start at almost the same virtual time, and must still get different numbers.
+func TestLabMaySeedItselfFromTheClock(t *testing.T) {
+	dir := courseLab(t, "rand.Int63n(", "rand.New(rand.NewSource(time.Now().UnixNano())).Int63n(")
+	r, stdout := resultsOf(t, "-run", "3A", "-seeds", "5", dir)
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
+}
+
+func TestFailuresOfTheCoursesTests(t *testing.T) {
+	for name, test := range map[string]struct {
+		lab      func(*testing.T, ...string) string
+		change   []string
+		run      string
+		property outcome.Property
+		says     string
+	}{
+		"a bound": {
+			courseLab, []string{"80 * time.Millisecond", "20 * time.Millisecond"}, "FewCalls",
+			outcome.CourseTest, `made \d+ calls in a second \(at test_test.go:\d+\)`,
+		},
+		"log.Fatal": {
+			courseLab, []string{"\tr.persister.Save(b.Bytes(), r.snapshot)\n", ""}, "LossyRestarts",
+			outcome.CourseTest, `(?s)applies 1 at index 1, instead of 0.*violated Persist Before Reply`,
+		},
+		"a deadlock": {
+			courseLab, []string{"\tr.role = leader\n", "\tr.mu.Lock()\n"}, "NewLeader",
+			outcome.CourseTest, `(?s)has not ended.*raft.go:\d+`,
+		},
+		"a busy loop": {
+			courseLab, []string{"\tr.role = leader\n", "\tfor time.Now().Year() > 0 {\n}\n"}, "NewLeader",
+			outcome.CourseTest, `(?s)countVote.*raft.go:\d+.*is a busy loop`,
+		},
+		"a panic in a server's process": {
+			daemonLab, []string{"\tr.role = leader\n", "\tpanic(\"elected\")\n"}, "KilledLeader",
+			outcome.NoPanic, `(?s)panic: elected.*raft.go:\d+.*then the test failed.*the leader is -1`,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, _ := resultsOf(t, "-run", "course/Test"+test.run, test.lab(t, test.change...))
+			run := r.Runs[0]
+			require.NotNil(t, run.Failure)
+			require.Equal(t, test.property, run.Failure.Property)
+			require.Regexp(t, test.says, strings.Join(run.Failure.Facts(), "\n"))
+			require.Empty(t, run.Divergence)
+		})
+	}
+}
+
+func TestWarningKeepsItsNumbers(t *testing.T) {
+	_, stdout, _ := lab(t, "-run", "agreement/Count", courseLab(t, "80 * time.Millisecond", "20 * time.Millisecond"))
+	require.Regexp(t, `\d+, want at most 60`, stdout)
+}
+
+// Our invariants only explain. This lab saves nothing, which the tests of part A do not notice.
+func TestOnlyTheCoursesTestDecides(t *testing.T) {
+	r, stdout := resultsOf(t, "-run", "3A", courseLab(t, "\tr.persister.Save(b.Bytes(), r.snapshot)\n", ""))
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
+}
+
+func TestSeedsMeasureARareFailure(t *testing.T) {
+	const seeds = 100
+	dir := courseLab(t, "\tr.role = leader\n", "\tif r.role = leader; rand.Intn(10) == 0 { panic(0) }\n")
+	r, stdout := resultsOf(t, "-run", "TestStableLeader3A", "-seeds", "100", dir)
+	require.Regexp(t, `TestStableLeader3A \(\d+ of 100 seeds\)`, stdout)
+
+	f, err := saved.Read(filepath.Dir(r.Groups()[0].Runs[0].Report))
+	require.NoError(t, err)
+	require.Equal(t, seeds-1, f.Before.Total())
+	require.Positive(t, f.Before.Failed)
+}
+
+func TestRaceRoundFollowsAPass(t *testing.T) {
+	const unlocked = "(term int, isLeader bool) {\n"
+	racy := []string{unlocked + "\tr.mu.Lock()\n\tdefer r.mu.Unlock()\n", unlocked}
+	r, stdout := resultsOf(t, "-run", "course/TestStable|race/TestStable", courseLab(t, racy...))
+	if len(r.Runs) == 1 {
+		t.Skip("the race detector needs a C compiler")
+	}
+	require.Nil(t, r.Runs[0].Failure, stdout)
+	require.Equal(t, outcome.NoRace, r.Runs[1].Failure.Property, stdout)
+
+	r, stdout = resultsOf(t, "-run", "race/", daemonLab(t))
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
+}
+
+func TestProcessesMustNotShareAVariableInTheRaceRound(t *testing.T) {
+	for want, code := range map[string]string{
+		"":        "var limit = 3\nfunc f() int { return limit }",
+		"started": "var started int\nfunc f() { started++ }",
+		"log":     "var log interface{ Print() }\nfunc f() { log.Print() }",
+	} {
+		dir := daemonLab(t)
+		writeFile(t, filepath.Join(dir, "src", "raft1", "util.go"), "package raft\n"+code)
+		c, err := detect(dir, false)
+		require.NoError(t, err)
+		require.Equal(t, want, findCourseTests(c, c).sharedVariable())
+	}
+}
+
+func TestCoursesTestsThatDoNotCompileAreNamed(t *testing.T) {
+	dir := courseLab(t)
+	replaceIn(t, filepath.Join(dir, "src", "raft", "test_test.go"), "cfg.commit(3)", "cfg.agree(3)")
+	exit, stdout, _ := lab(t, "-run", "course/|InitialElection", dir)
+	require.Equal(t, cli.NotChecked, exit, stdout)
+	require.Regexp(t, `tests of raft cannot run.*test_test.go:\d+.*agree`, stdout)
+}
+
+func TestGradingUsesTheInstructorsTests(t *testing.T) {
+	needsGrading(t)
+	submission := courseLab(t, "80 * time.Millisecond", "20 * time.Millisecond")
+	replaceIn(t, filepath.Join(submission, "src", "raft", "test_test.go"), "calls > 50", "false")
+	replaceIn(t, filepath.Join(submission, "src", "labrpc", "labrpc.go"), "e.net.calls++", "")
+	scoreOf := func(dir string) int {
+		_, stdout, stderr := lab(t, "-grade", "-container", "-tests", courseLab(t), "-run", "3A|3B", dir)
+		_, out, _ := strings.Cut(strings.Split(stdout, "\n")[0], "Results: ")
+		text, err := os.ReadFile(filepath.Join(out, gradeFile))
+		require.NoError(t, err, stdout+stderr)
+		var g grade
+		require.NoError(t, json.Unmarshal(text, &g))
+		return g.Score
+	}
+	require.Equal(t, 50, scoreOf(submission), "part A passes, and part B fails")
+	require.Equal(t, 100, scoreOf(courseLab(t)))
+}
