@@ -95,7 +95,9 @@ func (r *Results) excuseNotes() (notes []Note) {
 	for _, text := range slices.Sorted(maps.Keys(runs)) {
 		note := Note{Text: fmt.Sprintf("%s (%s)", text, plural(len(runs[text]), "run"))}
 		if first := runs[text][0]; first.Failure.Property.Class() == outcome.Performance {
-			note.Text += fmt.Sprintf(". In %s: %s", first.Name(), strings.Join(first.Failure.What, "; "))
+			what := first.Name() + ": " + strings.Join(first.Failure.What, "; ")
+			note.Text += ". In " + what
+			note.brief = "performance warning in " + what // The measured number comes last.
 		}
 		if !slices.ContainsFunc(runs[text], Run.IsExcused) {
 			note.Priority = Advisory

@@ -114,7 +114,9 @@ func Foreign(name string, tests []string) scenario.Suite {
 	const usualSize = 3 // A test chooses its own.
 	suite := scenario.Suite{Name: name}
 	for _, test := range tests {
-		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{Name: test, Replicas: usualSize, IsForeign: true})
+		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{
+			Name: test, Claim: "This test passes.", Paper: "the course", Replicas: usualSize, IsForeign: true,
+		})
 	}
 	return suite
 }

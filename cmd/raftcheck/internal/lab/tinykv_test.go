@@ -41,6 +41,16 @@ func TestTinyKVForgetsItsTerm(t *testing.T) {
 	require.Contains(t, stdout, "after newRaft, Term is 0 and Vote is 0, but Storage.InitialState has Term 5")
 }
 
+func TestTinyKVSkipsEntriesInReady(t *testing.T) {
+	testenv.Long(t, "builds a checkout")
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))
+	replaceIn(t, filepath.Join(dir, "raft", "rawnode.go"),
+		"l.from(l.stable + 1)", "l.from(min(l.stable+2, l.LastIndex()+1))")
+	_, stdout := execute(t, built(t, dir), "-run", "agreement/ConcurrentStarts")
+	require.Regexp(t, `Ready.Entries has index \d+, but the stored log ends at index`, stdout)
+}
+
 // TestPackageWithCgo has a Raft that imports a package with C code, as the storage engine of TinyKV has.
 func TestPackageWithCgo(t *testing.T) {
 	if _, err := exec.LookPath("gcc"); err != nil {

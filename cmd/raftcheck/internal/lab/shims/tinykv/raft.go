@@ -338,6 +338,10 @@ func (d *disk) update(ready raft.Ready) {
 		d.state = ready.HardState
 	}
 	for _, e := range ready.Entries {
+		if last, _ := d.LastIndex(); e.Index > last+1 {
+			panic(fmt.Sprintf("Ready.Entries has index %d, but the stored log ends at index %d. A Ready must have all "+
+				"entries after RaftLog.stabled, which may only grow in Advance", e.Index, last))
+		}
 		if e.Index > d.log[0].Index { // some Rafts save entries again
 			d.log = append(slices.Clip(d.log)[:e.Index-d.log[0].Index], e)
 		}
