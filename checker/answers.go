@@ -72,14 +72,18 @@ func errorName(value any) string {
 // namedAnswer returns the answer that an error certainly is.
 func namedAnswer(value any) errorAnswer {
 	name := errorName(value)
+	if name == "" {
+		return noAnswer
+	}
 	return cmp.Or(maelstromCodes[name], answerNames[errorAffix.ReplaceAllString(normalize(name), "")])
 }
 
 // mentionedAnswer returns an answer that occurs anywhere in the value of a field.
 func mentionedAnswer(field string, value any) errorAnswer {
 	if nested, isMap := value.(object); isMap {
-		for _, key := range slices.Sorted(maps.Keys(nested)) {
-			if answer := mentionedAnswer(key, nested[key]); answer != noAnswer {
+		values := nested.byLiteral()
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			if answer := mentionedAnswer(key, values[key]); answer != noAnswer {
 				return answer
 			}
 		}

@@ -58,8 +58,9 @@ type Result struct {
 //
 // A history is linearizable if the history of each key is. Two independent procedures check each key:
 //
-//   - Porcupine tries the orders of concurrent operations. This can take exponential time.
-//   - The fast checker needs no search, but can only decide if the clients wrote each value once. It
+//   - Porcupine tries the orders of concurrent operations. This can take exponential time. It gets a long history in
+//     segments.
+//   - The fast checker needs no search, but can only pass a history if the clients wrote each value once. It
 //     also finds the operations that contradict each other. It often leaves a history to Porcupine
 //     if the key was deleted several times, or if a compare-and-set hides the value that it found.
 //
@@ -81,14 +82,15 @@ func check(h History, limit time.Duration, fast fastChecker) Result {
 	}
 	deadline := time.Now().Add(limit)
 	r := Result{Verdict: Ok, history: h}
-	keys := slices.DeleteFunc(h.byKey(), func(ops History) bool {
-		return !slices.ContainsFunc(ops, Operation.hasResult)
+	keys := slices.DeleteFunc(h.indexesByKey(), func(indexes []int) bool {
+		return !slices.ContainsFunc(indexes, func(i int) bool { return h[i].hasResult() })
 	})
 	if len(keys) == 0 {
 		r.Verdict = Empty
 		r.reason = fmt.Sprintf("none of %d operations has a result, so there is nothing to check", len(h))
 	}
-	for i, ops := range keys {
+	for i, indexes := range keys {
+		ops := h.at(indexes)
 		share := time.Until(deadline)
 		if i < len(keys)-1 {
 			share /= 2 // the rest is for other keys
@@ -121,8 +123,12 @@ func check(h History, limit time.Duration, fast fastChecker) Result {
 			r.reason = o.describeDispute(r.Key)
 			return r
 		}
-		const format = "key %s is undecided: Porcupine ran out of time (%v) or memory (%d MiB) with %d operations"
-		r.reason = fmt.Sprintf(format, name(r.Key), max(0, share).Round(time.Millisecond), maxMemory>>20, len(ops))
+		limit := fmt.Sprintf("time (%v)", max(0, share).Round(time.Millisecond))
+		if o.isOutOfMemory {
+			limit = fmt.Sprintf("memory (%d MiB)", maxMemory>>20)
+		}
+		const format = "key %s is undecided: Porcupine ran out of %s with %d operations"
+		r.reason = fmt.Sprintf(format, name(r.Key), limit, len(ops))
 	}
 	return r
 }
@@ -143,15 +149,21 @@ func (r *Result) count(ops History) {
 // opinions are what the two procedures say about the history of one key: Ok, Illegal or Undecided.
 type opinions struct {
 	porcupine, fast Verdict
-	contradiction   *Contradiction // if fast is Illegal
+	contradiction   *Contradiction // nil unless the fast checker or a segment shows one
+	isOutOfMemory   bool           // Porcupine is Undecided for this reason.
 }
 
 // checkKey checks the history of one key with both procedures.
 func checkKey(ops History, limit time.Duration, fast fastChecker) (o opinions) {
 	o.fast, o.contradiction = fast(ops)
-	o.porcupine = search(ops, stepBudget(ops))
+	var inSegment *Contradiction
+	o.porcupine, inSegment = searchSegments(ops)
+	o.contradiction = cmp.Or(o.contradiction, inSegment)
+	if o.porcupine == Undecided {
+		o.porcupine = search(ops, stepBudget(ops))
+	}
 	if o.verdict() == Undecided {
-		o.porcupine = search(inferAppendResults(ops), timeBudget(limit))
+		o.porcupine, o.isOutOfMemory = searchWithin(inferAppendResults(ops), timeBudget(limit), nil)
 	}
 	return o
 }
@@ -168,10 +180,19 @@ func (o opinions) verdict() Verdict {
 
 // byKey returns the history of each key, the shortest first. It omits operations without effect:
 // those that never happened, and reads without a result.
-func (h History) byKey() []History {
-	var all []History
+func (h History) byKey() (all []History) {
+	for _, indexes := range h.indexesByKey() {
+		all = append(all, h.at(indexes))
+	}
+	return all
+}
+
+// indexesByKey is like byKey, but copies no operations.
+func (h History) indexesByKey() [][]int {
+	var all [][]int
 	places := map[string]int{}
-	for _, op := range h {
+	for i := range h {
+		op := &h[i]
 		if op.Outcome == NeverHappened || op.Outcome == Unknown && op.Input.Kind == Get || !op.Input.Kind.HasKey() {
 			continue
 		}
@@ -181,8 +202,17 @@ func (h History) byKey() []History {
 			places[op.Input.Key] = place
 			all = append(all, nil)
 		}
-		all[place] = append(all[place], op)
+		all[place] = append(all[place], i)
 	}
-	slices.SortStableFunc(all, func(a, b History) int { return cmp.Compare(len(a), len(b)) })
+	slices.SortStableFunc(all, func(a, b []int) int { return cmp.Compare(len(a), len(b)) })
 	return all
+}
+
+// at returns a copy of some operations.
+func (h History) at(indexes []int) History {
+	ops := make(History, len(indexes))
+	for i, index := range indexes {
+		ops[i] = h[index]
+	}
+	return ops
 }

@@ -120,6 +120,15 @@ func hardHistory(key string, n int) History {
 	return withIDs(h)
 }
 
+// undecidable is a history whose contradiction only a search can find.
+func undecidable(key string) History {
+	h := hardHistory(key, 40)
+	last := &h[len(h)-1]
+	last.Input = Input{Kind: CompareAndSet, Key: key, Expect: "0", Value: "1"}
+	last.Output = Output{Hidden: true}
+	return h
+}
+
 // withIDs joins histories and gives each operation an ID.
 func withIDs(parts ...History) (h History) {
 	for _, part := range parts {
@@ -139,12 +148,12 @@ func TestUndecided(t *testing.T) {
 		`stale read: #10 get(x) returned "1", but #9 get(x) had already returned "0"`)
 	require.Contains(t, result.Explain(), `#10 get(x) by client 8 on replica 0, [0.130s, 0.140s], returned "1"`)
 
-	result = Check(hardHistory("x", 40), 50*time.Millisecond)
+	result = Check(undecidable("x"), 50*time.Millisecond)
 	require.Equal(t, Undecided, result.Verdict)
 	require.Equal(t, "x", result.Key)
 	require.Equal(t, []int{1, 0}, []int{result.Histories, result.ByPorcupine})
 	require.Regexp(t,
-		`key x is undecided: Porcupine ran out of time \(\d+ms\) or memory \(1024 MiB\) with 42 operations`,
+		`key x is undecided: Porcupine ran out of time \(\d+ms\) with 42 operations`,
 		result.Explain())
 	require.NoError(t, result.WriteHTML(&bytes.Buffer{}))
 }
@@ -156,7 +165,7 @@ func TestIllegalBeatsUndecided(t *testing.T) {
 			Input: Input{Kind: Put, Key: "y", Value: "z"}})
 	}
 	for _, illegal := range []History{hardHistory("y", 8), longer} {
-		result := Check(withIDs(hardHistory("x", 40), illegal), time.Second)
+		result := Check(withIDs(undecidable("x"), illegal), time.Second)
 		require.Equal(t, Illegal, result.Verdict)
 		require.Equal(t, "y", result.Key)
 	}

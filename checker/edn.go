@@ -15,6 +15,25 @@ type ednParser struct {
 	text  []byte
 	at    int
 	event int // where the current event begins
+
+	space *byteSet
+	// words has some of the strings and atoms so far by their text, because events repeat them. It may be nil.
+	words map[string]any
+}
+
+// maxWords is the size of [ednParser.words].
+const maxWords = 1024
+
+func newEDNParser(text []byte, space *byteSet) *ednParser {
+	return &ednParser{text: text, space: space, words: map[string]any{}}
+}
+
+// remember adds a value to p.words if there is room, and returns it.
+func (p *ednParser) remember(text []byte, value any) any {
+	if p.words != nil && len(p.words) < maxWords {
+		p.words[string(text)] = value
+	}
+	return value
 }
 
 func (p *ednParser) position() int { return p.at }
@@ -44,20 +63,31 @@ func (p *ednParser) each(f func(value any, begin int) error) error {
 	}
 }
 
-const (
-	space      = " \t\r\n\f,"
-	delimiters = space + `;"[](){}`
+type byteSet [256]bool
+
+func newByteSet(members string) *byteSet {
+	set := new(byteSet)
+	for _, c := range []byte(members) {
+		set[c] = true
+	}
+	return set
+}
+
+var (
+	ednSpace   = newByteSet(" \t\r\n\f,")
+	delimiters = newByteSet(" \t\r\n\f," + `;"[](){}`)
+	lineBreaks = newByteSet("\r\n")
 )
 
 // skip skips what is not a value: space, comments, and values after #_.
 func (p *ednParser) skip(depth int) error {
 	for p.at < len(p.text) {
 		switch c := p.text[p.at]; {
-		case strings.IndexByte(space, c) >= 0:
+		case p.space[c]:
 			p.at++
 		case c == ';':
-			p.until("\r\n")
-		case bytes.HasPrefix(p.text[p.at:], []byte("#_")):
+			p.until(lineBreaks)
+		case c == '#' && bytes.HasPrefix(p.text[p.at:], []byte("#_")):
 			if depth == 0 {
 				p.event = p.at
 			}
@@ -100,28 +130,28 @@ func (p *ednParser) value(depth int) (any, error) {
 		values, err := p.list(depth)
 		return set(values), err
 	case rest[0] == '#' && !bytes.HasPrefix(rest, []byte("##")): // ##Inf is a number
-		if tag := p.until(delimiters); tag == "#" {
+		if tag := p.until(delimiters); len(tag) == 1 {
 			return nil, errors.New("want a tag after #; a comment in EDN begins with ;")
 		}
 		return p.value(depth + 1)
 	case rest[0] == '\\' && len(rest) > 1: // a character, which may be a delimiter
 		p.at += 2
-		return atom(string(rest[:2]) + p.until(delimiters)), nil
+		return atom(string(rest[:2]) + string(p.until(delimiters))), nil
 	}
-	if word := p.until(delimiters); word != "nil" && word != "null" {
-		return newAtom(word), nil
+	word := p.until(delimiters)
+	if value, isKnown := p.words[string(word)]; isKnown || string(word) == "nil" || string(word) == "null" {
+		return value, nil
 	}
-	return nil, nil
+	return p.remember(word, newAtom(string(word))), nil
 }
 
 // until reads the text up to the next of some characters.
-func (p *ednParser) until(end string) string {
-	rest := p.text[p.at:]
-	if i := bytes.IndexAny(rest, end); i >= 0 {
-		rest = rest[:i]
+func (p *ednParser) until(end *byteSet) []byte {
+	begin := p.at
+	for p.at < len(p.text) && !end[p.text[p.at]] {
+		p.at++
 	}
-	p.at += len(rest)
-	return string(rest)
+	return p.text[begin:p.at]
 }
 
 // elements reads an opening bracket, and calls read before each value up to the closing bracket.
@@ -148,6 +178,10 @@ func (p *ednParser) elements(depth int, read func() error) error {
 
 // list returns the values between two brackets.
 func (p *ednParser) list(depth int) (values []any, err error) {
+	const usualEvent = 12 // keys and values
+	if depth == 0 {
+		values = make([]any, 0, usualEvent)
+	}
 	err = p.elements(depth+1, func() error {
 		value, err := p.value(depth + 1)
 		values = append(values, value)
@@ -159,8 +193,8 @@ func (p *ednParser) list(depth int) (values []any, err error) {
 // breaks escapes what EDN allows in a string, but JSON and Go do not.
 var breaks = strings.NewReplacer("\n", `\n`, "\r", `\r`, "\t", `\t`)
 
-// string reads a string. Its escapes are those of JSON, or those of Go as in Porcupine's tests.
-func (p *ednParser) string() (text string, err error) {
+// string reads a string.
+func (p *ednParser) string() (any, error) {
 	end := p.at + 1
 	for ; end < len(p.text) && p.text[end] != '"'; end++ {
 		if p.text[end] == '\\' {
@@ -168,18 +202,33 @@ func (p *ednParser) string() (text string, err error) {
 		}
 	}
 	if end >= len(p.text) {
-		return "", errors.New("unterminated string")
+		return nil, errors.New("unterminated string")
 	}
-	raw := breaks.Replace(string(p.text[p.at : end+1]))
+	raw := p.text[p.at : end+1]
+	value, isKnown := p.words[string(raw)]
+	if !isKnown {
+		text, err := unquote(string(raw))
+		if err != nil {
+			return nil, err
+		}
+		value = p.remember(raw, text)
+	}
+	p.at = end + 1
+	return value, nil
+}
+
+// unquote returns the text of a string. Its escapes are those of JSON, or those of Go as in Porcupine's tests.
+func unquote(raw string) (text string, err error) {
+	if !strings.Contains(raw, `\`) {
+		return raw[1 : len(raw)-1], nil
+	}
+	raw = breaks.Replace(raw)
 	if json.Unmarshal([]byte(raw), &text) == nil {
-		err = checkSurrogates([]byte(raw), text)
-	} else if unquoted, unquoteErr := strconv.Unquote(raw); unquoteErr == nil {
-		text = unquoted
-	} else {
-		err = fmt.Errorf("the string %s has an invalid escape", quote(raw[1:len(raw)-1]))
+		return text, checkSurrogates([]byte(raw), text)
 	}
-	if err == nil {
-		p.at = end + 1
+	text, err = strconv.Unquote(raw)
+	if err != nil {
+		return "", fmt.Errorf("the string %s has an invalid escape", quote(raw[1:len(raw)-1]))
 	}
-	return text, err
+	return text, nil
 }

@@ -52,12 +52,12 @@ const (
 
 // add records the time of an event, which may be nil.
 func (c *eventClock) add(value any, process, line int) error {
-	ns, err := strconv.ParseInt(word(value), 10, 64)
+	ns, err := strconv.ParseInt(cmp.Or(word(value), "0"), 10, 64)
 	now := stamp{at: time.Duration(ns), line: line}
 	switch step := (stepBack{from: c.latest, to: now}); {
 	case value == nil:
 		c.untimed = true
-	case err != nil || now.at < 0 || now.at >= maxTime:
+	case err != nil || word(value) == "" || now.at < 0 || now.at >= maxTime:
 		return fmt.Errorf("want the :time as a whole number of nanoseconds from 0 to 2^62, got %s", brief(value))
 	case now.at < c.floors[process].at: // The process has read the clock after it wrote its previous line.
 		return fmt.Errorf("%v", stepBack{from: c.floors[process], to: now})

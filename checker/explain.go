@@ -120,32 +120,37 @@ func (o opinions) describeDispute(key string) string {
 // easiest to understand.
 func explain(ops, all History, c *Contradiction, limit time.Duration) *Contradiction {
 	deadline := time.Now().Add(limit)
-	if c == nil {
-		c = porcupineContradiction(ops)
-	}
 	var returns []time.Duration
-	byID := map[int]Operation{}
 	for _, op := range ops {
-		byID[op.ID] = op
 		if op.Outcome == Done {
 			returns = append(returns, op.Return)
 		}
 	}
 	slices.Sort(returns)
-	c.At = returns[len(returns)-1]
-	sort.Search(len(returns), func(i int) bool {
-		known := ops.until(returns[i])
-		verdict, earlier := checkFast(known)
-		if verdict == Undecided {
-			verdict = search(inferAppendResults(known), timeBudget(time.Until(deadline)/2))
-			earlier = porcupineContradiction(known)
+	last := len(returns) - 1
+	if c == nil {
+		c = porcupineContradiction(ops)
+	}
+	guess, _ := slices.BinarySearch(returns, c.lastReturn())
+	c.At = cmp.Or(c.At, returns[last])
+
+	isIllegal := func(i int) bool {
+		if len(ops) >= minSegmented && time.Now().After(deadline) {
+			return false
 		}
-		if verdict == Illegal {
+		earlier := contradictionIn(ops.until(returns[i]), time.Until(deadline)/2)
+		if earlier != nil {
 			c = earlier
 			c.At = returns[i]
 		}
-		return verdict == Illegal
-	})
+		return earlier != nil
+	}
+	if !isIllegal(guess) {
+		sort.Search(last-guess, func(i int) bool { return isIllegal(guess + 1 + i) })
+	} else if guess > 0 && isIllegal(guess-1) {
+		sort.Search(guess-1, isIllegal)
+	}
+
 	// Prefer a named anomaly, if the result that made the history illegal shows one.
 	known := slices.DeleteFunc(all.until(c.At), func(op Operation) bool { return op.Outcome == NeverHappened })
 	for _, op := range known {
@@ -158,14 +163,37 @@ func explain(ops, all History, c *Contradiction, limit time.Duration) *Contradic
 		}
 	}
 	for i, op := range c.Operations { // Restore the outcomes that until has hidden.
-		c.Operations[i] = byID[op.ID]
+		c.Operations[i] = ops[slices.IndexFunc(ops, func(whole Operation) bool { return whole.ID == op.ID })]
+	}
+	return c
+}
+
+// lastReturn returns the time of the latest result among the operations, which is usually when they contradict each
+// other.
+func (c *Contradiction) lastReturn() (at time.Duration) {
+	for _, op := range c.Operations {
+		if op.Outcome == Done {
+			at = max(at, op.Return)
+		}
+	}
+	return at
+}
+
+// contradictionIn returns a contradiction in the history of one key, or nil if it finds none in time.
+func contradictionIn(ops History, limit time.Duration) *Contradiction {
+	verdict, c := checkFast(ops)
+	if verdict == Undecided {
+		verdict, c = searchSegments(ops)
+	}
+	if verdict == Undecided && search(inferAppendResults(ops), timeBudget(limit)) == Illegal {
+		return porcupineContradiction(ops)
 	}
 	return c
 }
 
 // until returns what was known at a time. Operations that had not returned have an unknown outcome.
 func (h History) until(at time.Duration) History {
-	var known History
+	known := make(History, 0, len(h))
 	for _, op := range h {
 		if op.Call > at {
 			continue

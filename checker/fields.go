@@ -16,11 +16,11 @@ var knownFields = []string{
 	"index", "exception", "debug", "node", "server", "replica", "host", "client", "thread", "timestamp", "latency",
 }
 
-// unknownFields returns the sorted keys of the other fields, except those that are nil.
+// unknownFields returns the sorted literals of the other fields' keys, except for fields that are nil.
 func unknownFields(e object) (unknown []string) {
-	for field, value := range e {
-		if value != nil && !slices.Contains(knownFields, strings.Trim(field, `:"`)) {
-			unknown = append(unknown, field)
+	for key, value := range e.all {
+		if value != nil && !slices.Contains(knownFields, strings.TrimPrefix(nameOf(key), ":")) {
+			unknown = append(unknown, literal(key))
 		}
 	}
 	slices.Sort(unknown)
@@ -52,8 +52,13 @@ func withUnknownFields(err error, e object) error {
 
 // checkKeyLike returns an error if invocations without a key differ in an unknown field.
 func (r *eventReader) checkKeyLike(e object) error {
-	for _, field := range unknownFields(e) {
-		value := literal(e[field])
+	unknown := unknownFields(e)
+	if unknown == nil {
+		return nil
+	}
+	values := e.byLiteral()
+	for _, field := range unknown {
+		value := literal(values[field])
 		if first, known := r.keyLike[field]; known && first != value {
 			return fieldError{field, `may be the key. If it is, name it "key"`}
 		}
@@ -65,12 +70,17 @@ func (r *eventReader) checkKeyLike(e object) error {
 // checkResultFields returns an error if a completion has an unknown field that may be the result of the operation.
 // value is the result in the known field.
 func checkResultFields(op Operation, value any, invocation, completion object) error {
-	for _, field := range unknownFields(completion) {
-		content := literal(completion[field])
+	unknown := unknownFields(completion)
+	if unknown == nil {
+		return nil
+	}
+	before, after := invocation.byLiteral(), completion.byLiteral()
+	for _, field := range unknown {
+		content := literal(after[field])
 		isDone := op.Outcome == Done
 		saysNo := content == "false"
 		switch kind := op.Input.Kind; {
-		case content == literal(invocation[field]): // It was known before the result.
+		case content == literal(before[field]): // It was known before the result.
 		case kind == CompareAndSet && (saysNo || isDone && content != "true"):
 			return fieldError{field, `may say that the cas did not swap. If it does, ` +
 				`write "type": "fail" and "error": "precondition-failed"`}

@@ -63,7 +63,7 @@ func ReadHistory(r io.Reader) (History, error) {
 	case beginsAsText(text):
 		return readEvents(text, func() parser { return &textParser{text: text} })
 	}
-	return readEvents(text, func() parser { return &ednParser{text: text} })
+	return readEvents(text, func() parser { return newEDNParser(text, ednSpace) })
 }
 
 var (
@@ -168,11 +168,13 @@ func readLines(text []byte) (h History, err error) {
 		if len(line) == 0 || line[0] == '#' {
 			continue
 		}
-		if header, isHeader := parseHeader(line); len(h) == 0 && isHeader {
-			if err := header.validate(); err != nil {
-				return nil, fmt.Errorf("line %d: %w", n, err)
+		if len(h) == 0 {
+			if header, isHeader := parseHeader(line); isHeader {
+				if err := header.validate(); err != nil {
+					return nil, fmt.Errorf("line %d: %w", n, err)
+				}
+				continue
 			}
-			continue
 		}
 		op, err := parseLine(line)
 		if err == nil && lines[op.ID] > 0 {
@@ -198,8 +200,8 @@ func parseHeader(text []byte) (header fileHeader, isHeader bool) {
 
 func parseLine(text []byte) (Operation, error) {
 	// Decode does not refuse a repeated field or half of a surrogate pair.
-	p := newJSONParser(text)
-	if _, err := p.value(0); err != nil {
+	p := jsonParser{&ednParser{text: text, space: jsonSpace}}
+	if _, err := p.validValue(); err != nil {
 		return Operation{}, fmt.Errorf("want one operation as a JSON object: %w", err)
 	}
 	if rest := text[p.position():]; len(rest) > 0 {

@@ -84,23 +84,3 @@ func (r Result) WriteHTML(w io.Writer) error {
 	}
 	return nil
 }
-
-// allowUnknownState changes a model for a history whose beginning was cut off. The initial state is nil, for unknown,
-// until an operation returns or overwrites the value.
-func allowUnknownState(m *porcupine.Model) {
-	step := m.Step
-	m.Init = func() any { return nil }
-	m.Step = func(state, input, output any) (bool, any) {
-		in := input.(Input)
-		switch {
-		case state != nil:
-		case output != nil && !output.(Output).Hidden:
-			state = output.(Output).before(in)
-		case in.Kind.overwrites():
-			state = State{}
-		default:
-			return true, nil
-		}
-		return step(state, input, output)
-	}
-}

@@ -10,18 +10,22 @@ import (
 
 // readEvents reads a Jepsen history. It rejects ambiguous input rather than guess its meaning.
 func readEvents(text []byte, newParser func() parser) (History, error) {
-	versioned := newEventReader()
+	const minOperation = 64 // bytes in a usual file
+	room := make(History, 0, min(bytes.Count(text, []byte("invoke")), len(text)/minOperation))
+	versioned := newEventReader(room)
 	versioned.isVersioned = true
 	h, err := versioned.read(text, newParser())
 	if versioned.sawVersion && !errors.Is(err, errNoVersion) {
 		return h, err
 	}
-	return newEventReader().read(text, newParser())
+	return newEventReader(room).read(text, newParser())
 }
 
-func newEventReader() *eventReader {
+// newEventReader returns a reader that appends to an empty history.
+func newEventReader(room History) *eventReader {
 	return &eventReader{
-		line: 1, pending: map[int]invocation{}, clock: eventClock{floors: map[int]stamp{}},
+		history: room,
+		line:    1, pending: map[int]invocation{}, clock: eventClock{floors: map[int]stamp{}},
 		spellings: map[spelling]place{}, renamed: map[spelling]string{}, mixed: map[string]error{},
 		appended: map[string]int{}, listed: map[string]int{}, keyLike: map[string]string{},
 	}
@@ -78,10 +82,10 @@ var functions = map[string]Kind{
 
 // word returns a keyword without its colon, or a string as in JSON.
 func word(value any) string {
-	if a, isAtom := value.(atom); isAtom {
-		value = string(a)
-	}
 	text, _ := value.(string)
+	if a, isAtom := value.(atom); isAtom {
+		text = string(a)
+	}
 	return strings.TrimPrefix(text, ":")
 }
 

@@ -4,86 +4,61 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 )
 
-// A jsonParser is a [parser] for JSON.
-type jsonParser struct {
-	text    []byte
-	decoder *json.Decoder
-	event   int // where the current event begins
-}
+// A jsonParser is a [parser] for JSON. Valid JSON is EDN in which colons are space, so package json only validates it.
+// Its decoder would accept a repeated field and half of a surrogate pair.
+type jsonParser struct{ *ednParser }
 
-func newJSONParser(text []byte) *jsonParser {
-	p := &jsonParser{text: text, decoder: json.NewDecoder(bytes.NewReader(text))}
-	p.decoder.UseNumber()
-	return p
-}
+var jsonSpace = newByteSet(" \t\r\n,:")
 
-func (p *jsonParser) position() int { return int(p.decoder.InputOffset()) }
+func newJSONParser(text []byte) jsonParser { return jsonParser{newEDNParser(text, jsonSpace)} }
 
-func (p *jsonParser) each(f func(value any, begin int) error) error {
+var errTruncatedJSON = errors.New("the JSON ends in the middle of a value")
+
+func (p jsonParser) each(f func(value any, begin int) error) error {
 	for inList := false; ; {
-		p.event = len(p.text) - len(bytes.TrimLeft(p.text[p.position():], " \t\r\n,"))
-		if p.event == len(p.text) && !inList {
+		p.at = len(p.text) - len(bytes.TrimLeft(p.text[p.at:], " \t\r\n,"))
+		switch {
+		case p.at == len(p.text) && !inList:
 			return nil
-		}
-		var err error
-		if next := p.text[p.event:min(p.event+1, len(p.text))]; string(next) == "[" && !inList || string(next) == "]" {
-			_, err = p.token()
+		case p.at == len(p.text):
+			return errTruncatedJSON
+		case p.text[p.at] == '[' && !inList, p.text[p.at] == ']' && inList:
+			p.at++
 			inList = !inList
-		} else {
-			var value any
-			value, err = p.value(0)
-			if err == nil {
-				err = f(value, p.event)
-			}
+			continue
 		}
+		value, err := p.validValue()
 		if err != nil {
+			return err
+		}
+		if err := f(value, p.event); err != nil {
 			return err
 		}
 	}
 }
 
-// token returns the next token, which must exist.
-func (p *jsonParser) token() (json.Token, error) {
-	begin := p.position()
-	token, err := p.decoder.Token()
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, errors.New("the JSON ends in the middle of a value")
+// validValue returns the next value, which must be JSON.
+func (p jsonParser) validValue() (any, error) {
+	p.event = p.at
+	value, err := p.value(0)
+	if err == nil && json.Valid(p.text[p.event:p.at]) {
+		return value, nil
 	}
-	if text, isString := token.(string); isString {
-		err = checkSurrogates(p.text[begin:p.position()], text)
-	}
-	return token, err
-}
 
-// value returns the next value.
-func (p *jsonParser) value(depth int) (any, error) {
-	token, err := p.token()
-	if err == nil {
-		err = checkLimits(depth, p.position()-p.event)
+	rest := p.text[p.event:]
+	invalid := json.NewDecoder(bytes.NewReader(rest[:min(len(rest), maxEvent)])).Decode(new(json.RawMessage))
+	if syntax, ok := errors.AsType[*json.SyntaxError](invalid); ok && p.event+int(syntax.Offset) <= p.at+1 {
+		p.at = p.event + int(syntax.Offset) - 1
+		return nil, syntax
 	}
-	if err != nil {
-		return nil, err
+	switch {
+	case errors.Is(invalid, io.ErrUnexpectedEOF) && len(rest) <= maxEvent:
+		return nil, errTruncatedJSON
+	case err == nil:
+		return nil, errors.New("want JSON, got " + quote(string(p.text[p.event:p.at])))
 	}
-	switch token.(type) {
-	case nil, string:
-		return token, nil
-	case bool, json.Number:
-		return newAtom(fmt.Sprint(token)), nil
-	}
-	values := []any{}
-	for p.decoder.More() {
-		value, err := p.value(depth + 1)
-		if err != nil {
-			return nil, err
-		}
-		values = append(values, value)
-	}
-	if _, err := p.token(); err != nil || token == json.Delim('[') {
-		return values, err
-	}
-	return newObject(values)
+	return nil, err
 }

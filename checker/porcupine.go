@@ -1,6 +1,8 @@
 package checker
 
 import (
+	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -36,6 +38,10 @@ func stepBudget(ops History) budget {
 	return b
 }
 
+// canHold reports whether the memory suffices for a search that never backtracks, which keeps a state for each
+// operation.
+func (b budget) canHold(operations int) bool { return operations*(operations/8) <= b.memory }
+
 // steps returns how much of a budget one model step uses if it handles the given number of bytes.
 func steps(bytes int) int { return 1 + bytes/1024 }
 
@@ -44,20 +50,90 @@ func steps(bytes int) int { return 1 + bytes/1024 }
 // Porcupine tries orders of concurrent operations. An operation with unknown outcome is concurrent with all
 // that follow. So search leaves out what no client can have seen, which does not change the verdict.
 func search(ops History, b budget) Verdict {
+	verdict, _ := searchWithin(ops, b, nil)
+	return verdict
+}
+
+// searchFromAnyState is like search for a history whose beginning is cut off.
+func searchFromAnyState(ops History) Verdict {
+	verdict, _ := searchWithin(ops, stepBudget(ops), allowUnknownState)
+	return verdict
+}
+
+// searchWithin is like search, with a change to the model or nil. It also reports whether steps or memory ran out.
+func searchWithin(ops History, b budget, change func(*porcupine.Model)) (verdict Verdict, ranOut bool) {
+	if !b.canHold(len(ops)) {
+		return Undecided, true
+	}
 	seen := visibleIn(ops)
 	ops = slices.DeleteFunc(slices.Clone(ops), seen.isNeedless)
 	history := operations(ops)
 	normalizeTimes(history)
 
-	m, history := seen.pruner().wrap(seen.mergeStates(model()), history)
+	m := seen.mergeStates(model())
+	if change != nil {
+		change(&m)
+	}
+	m, history = seen.pruner().wrap(m, history)
 	m, isExhausted := b.limit(m, len(ops))
 	switch result := porcupine.CheckOperationsTimeout(m, history, b.time); {
 	case result == porcupine.Ok:
-		return Ok
+		return Ok, false
 	case result == porcupine.Illegal && !isExhausted():
-		return Illegal
+		return Illegal, false
 	}
-	return Undecided
+	return Undecided, isExhausted()
+}
+
+// linearize returns the IDs of operations in an order that is valid from a state, if Porcupine finds one. The order
+// may lack those that have not returned before the time end. The operations must be sorted by their calls, and are
+// overwritten.
+func linearize(ops History, start State, end time.Duration, maxStreak int) (ids []int, ok bool) {
+	seen := visibleIn(ops)
+	ops = slices.DeleteFunc(ops, seen.isNeedless)
+	history := operations(ops)
+	normalizeTimes(history)
+	for i := range history {
+		if history[i].Return >= int64(end) {
+			history[i].Return = never
+		}
+	}
+
+	m := seen.mergeStates(model())
+	m.Init = func() any { return start }
+	p := seen.pruner()
+	p.maxStreak = maxStreak
+	m, history = p.wrap(m, history)
+	m, _ = stepBudget(ops).limit(m, len(ops))
+	result, info := porcupine.CheckOperationsVerbose(m, history, 0)
+	if result != porcupine.Ok {
+		return nil, false
+	}
+	order := info.PartialLinearizations()[0][0]
+	for _, i := range order[:slices.Index(order, len(ops))] { // The last operation is endOfResults.
+		ids = append(ids, ops[i].ID)
+	}
+	return ids, true
+}
+
+// allowUnknownState changes a model for a history whose beginning was cut off. The initial state is nil, for unknown,
+// until an operation returns or overwrites the value.
+func allowUnknownState(m *porcupine.Model) {
+	step := m.Step
+	m.Init = func() any { return nil }
+	m.Step = func(state, input, output any) (bool, any) {
+		in := input.(Input)
+		switch {
+		case state != nil:
+		case output != nil && !output.(Output).Hidden:
+			state = output.(Output).before(in)
+		case in.Kind.overwrites():
+			state = State{}
+		default:
+			return true, nil
+		}
+		return step(state, input, output)
+	}
 }
 
 // visible has the values of a key that can make a difference to a result.
@@ -67,24 +143,29 @@ type visible struct {
 	// refusedUntil is the latest return of a compare-and-set that only says that it did not swap, or -1. Any write
 	// before it may be the reason.
 	refusedUntil time.Duration
+	unknown      map[Input]int // the number of operations with an unknown outcome
 }
 
 func visibleIn(ops History) visible {
-	v := visible{refusedUntil: -1}
-	for _, op := range ops {
+	v := visible{refusedUntil: -1, unknown: map[Input]int{}}
+	values := map[string]bool{}
+	for i := range ops {
+		op := &ops[i]
+		if op.Outcome != Done {
+			v.unknown[op.Input]++
+		}
 		v.appends = v.appends || op.Input.Kind == Append
 		if op.Input.Kind == CompareAndSet {
-			v.values = append(v.values, op.Input.Expect)
+			values[op.Input.Expect] = true
 		}
 		if op.isFailedSwap() && op.Output.Hidden {
 			v.refusedUntil = max(v.refusedUntil, op.Return)
 		}
 		if op.showsValue() {
-			v.values = append(v.values, op.Output.Value)
+			values[op.Output.Value] = true
 		}
 	}
-	slices.Sort(v.values)
-	v.values = slices.Compact(v.values)
+	v.values = slices.Sorted(maps.Keys(values))
 	return v
 }
 
@@ -107,20 +188,19 @@ func (v visible) isNeedless(op Operation) bool {
 	return !v.has(op.Input.Value)
 }
 
-// pruner returns the pruner for the key-value model. All deletes have the same effect, and after mergeStates, so do all
-// puts of values that are not visible.
+// pruner returns the pruner for the key-value model. Equal requests have the same effect, and after mergeStates, so do
+// all puts of values that are not visible.
 func (v visible) pruner() pruner {
-	const (
-		deletes = iota
-		invisiblePuts
-	)
+	const invisiblePuts = 0
+	classes := map[Input]int{}
 	return pruner{
 		classOf: func(input any) int {
 			switch in := input.(Input); {
-			case in.Kind == Delete:
-				return deletes
 			case in.Kind == Put && !v.has(in.Value):
 				return invisiblePuts
+			case v.unknown[in] > 1:
+				classes[in] = cmp.Or(classes[in], len(classes)+1)
+				return classes[in]
 			default:
 				return noClass
 			}

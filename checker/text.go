@@ -59,12 +59,12 @@ func (p *textParser) each(f func(value any, begin int) error) error {
 }
 
 func parseColumns(process, kind, f, rest []byte) (object, error) {
-	p := &ednParser{text: rest}
+	p := &ednParser{text: rest, space: ednSpace}
 	value, err := p.value(0)
 	if err != nil {
 		return nil, fmt.Errorf("want a value in EDN, got %s", quote(string(rest)))
 	}
-	e := object{":process": atom(process), ":type": atom(kind), ":f": atom(f), ":value": value}
+	e := object{"process", atom(process), "type", atom(kind), "f", atom(f), "value", value}
 	remainder := bytes.TrimSpace(rest[p.position():])
 	switch name := textError.FindSubmatch(remainder); {
 	case nextEvent.Match(remainder):
@@ -72,9 +72,9 @@ func parseColumns(process, kind, f, rest []byte) (object, error) {
 	case len(remainder) > 0 && name == nil && string(kind) == ":ok": // The value may be a text without quotes.
 		return nil, fmt.Errorf("want one value in EDN, got %s", quote(string(rest)))
 	case name != nil:
-		e[":error"] = []any{atom(name[1]), string(remainder[len(name[0]):])}
+		e = append(e, "error", []any{atom(name[1]), string(remainder[len(name[0]):])})
 	case len(remainder) > 0:
-		e[":error"] = string(remainder)
+		e = append(e, "error", string(remainder))
 	}
 	return e, nil
 }

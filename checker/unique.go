@@ -10,7 +10,15 @@ import (
 )
 
 // checkFast decides the history of one key without a search, or returns Undecided. See checkUnique.
-func checkFast(ops History) (Verdict, *Contradiction) { return checkUnique(inferAppendResults(ops)) }
+func checkFast(ops History) (Verdict, *Contradiction) {
+	if verdict, c := checkUnique(inferAppendResults(ops)); verdict != Undecided {
+		return verdict, c
+	}
+	if c := findOverwritten(ops); c != nil {
+		return Illegal, c
+	}
+	return Undecided, nil
+}
 
 // checkUnique decides whether the history of one key is linearizable. It returns Undecided if more
 // than one write may have led to a state that an operation found, or if an append returned no value.
@@ -82,7 +90,7 @@ func checkUnique(ops History) (Verdict, *Contradiction) {
 // them. It needs values such as "<3>", which cannot overlap, and each must be written once. Then a value
 // that was read shows which appends led to it, and in which order.
 func inferAppendResults(ops History) History {
-	if !slices.ContainsFunc(ops, func(op Operation) bool { return op.Output.Hidden }) {
+	if !slices.ContainsFunc(ops, func(op Operation) bool { return op.Output.Hidden && op.Input.Kind == Append }) {
 		return ops
 	}
 	revealed := slices.Clone(ops)

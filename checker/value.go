@@ -36,31 +36,61 @@ func newAtom(text string) atom {
 // A set is an EDN set. The order of its elements is irrelevant.
 type set []any
 
-// An object is an EDN map or a JSON object. Each key is stored as its [literal].
-type object map[string]any
+// An object is an EDN map or a JSON object. Its keys and values alternate, and no two keys are equal.
+type object []any
 
 // newObject returns the map with keys and values that alternate.
 func newObject(values []any) (object, error) {
 	if len(values)%2 != 0 {
 		return nil, errors.New("a map has a key without a value")
 	}
-	o := object{}
-	for pair := range slices.Chunk(values, 2) {
-		key := literal(pair[0])
-		if _, repeated := o[key]; repeated {
-			return nil, fmt.Errorf("a map has the key %s twice", brief(pair[0]))
+	seen := map[any]bool{}
+	for key := range object(values).all {
+		comparable := key
+		switch key.(type) {
+		case []any, set, object:
+			comparable = atom(literal(key))
 		}
-		o[key] = pair[1]
+		if seen[comparable] {
+			return nil, fmt.Errorf("a map has the key %s twice", brief(key))
+		}
+		seen[comparable] = true
 	}
-	return o, nil
+	return values, nil
 }
 
-// field returns the value of a key that is a keyword, or a string as in JSON.
-func (o object) field(name string) any {
-	if value, found := o[":"+name]; found {
-		return value
+// all yields the keys with their values.
+func (o object) all(yield func(key, value any) bool) {
+	for i := 0; i < len(o) && yield(o[i], o[i+1]); i += 2 {
 	}
-	return o[`"`+name+`"`]
+}
+
+// nameOf returns the name of a key that is a keyword, or a string as in JSON. For other keys, it returns "".
+func nameOf(key any) string {
+	if keyword, isAtom := key.(atom); isAtom && strings.HasPrefix(string(keyword), ":") {
+		return string(keyword[1:])
+	}
+	name, _ := key.(string)
+	return name
+}
+
+// field returns the value of the first key with a name, or nil.
+func (o object) field(name string) any {
+	for i := 0; i < len(o); i += 2 {
+		if nameOf(o[i]) == name {
+			return o[i+1]
+		}
+	}
+	return nil
+}
+
+// byLiteral returns the values by the [literal] of their keys.
+func (o object) byLiteral() map[string]any {
+	values := map[string]any{}
+	for key, value := range o.all {
+		values[literal(key)] = value
+	}
+	return values
 }
 
 // literal returns a value as EDN. Equal values have the same literal, and different ones do not.
@@ -83,8 +113,9 @@ func literal(value any) string {
 		slices.Sort(parts)
 		return "#{" + strings.Join(parts, " ") + "}"
 	case object:
-		for _, key := range slices.Sorted(maps.Keys(v)) {
-			parts = append(parts, key+" "+literal(v[key]))
+		values := v.byLiteral()
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			parts = append(parts, key+" "+literal(values[key]))
 		}
 		return "{" + strings.Join(parts, ", ") + "}"
 	}

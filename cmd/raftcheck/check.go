@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +27,9 @@ var checkHelp = cli.Help{
 Maelstrom or raftcheck, or - for standard input.`,
 	Example: "raftcheck check -page history.html history.edn",
 }
+
+// checkMemory is a soft limit in bytes. Without it, garbage would double the memory for a large history.
+const checkMemory = 800 << 20
 
 // check is the command raftcheck check. Its exit code is 2 if the result is unknown.
 func check(ctx context.Context, args []string, stdout, stderr io.Writer) (exit int) {
@@ -52,6 +56,9 @@ func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit in
 		return cli.NotChecked, fmt.Errorf("-timeout: want a positive duration, got %v", *limit)
 	case isSameFile(*page, files[0]):
 		return cli.NotChecked, fmt.Errorf("-page: the HTML report would overwrite the history %s", files[0])
+	}
+	if os.Getenv("GOMEMLIMIT") == "" {
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(checkMemory))
 	}
 	h, err := await(ctx, func() (checker.History, error) { return readHistory(files[0]) })
 	if err != nil {
