@@ -192,7 +192,8 @@ func (r *run) failureHere(message string) *outcome.Failure {
 	what := fmt.Sprintf("%s: %s (at %s)", r.test.Name,
 		cmp.Or(strings.TrimSpace(message), "it failed without a message"), strings.Join(lines, ", called from "))
 	return &outcome.Failure{
-		Property: outcome.CourseTest, What: []string{what}, Quote: message, Line: lines[0], Detail: string(debug.Stack()),
+		Property: outcome.CourseTest, What: []string{what}, Quote: message, Line: lines[0],
+		Detail: string(debug.Stack()),
 	}
 }
 

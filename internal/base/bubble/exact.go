@@ -89,6 +89,8 @@ const (
 	gcMemoryLimit = 1 << 30
 	// minCollectedHeap is the size of the heap from which a collection is worth its time.
 	minCollectedHeap = 24 << 20
+	// usualGarbage limits the growth of the heap between two collections, unless most of it is live.
+	usualGarbage = 256 << 20
 )
 
 // nextCollection is the size of the heap at which CollectGarbage collects next.
@@ -101,7 +103,9 @@ func CollectGarbage() {
 		return
 	}
 	runtime.GC()
-	nextCollection = max(minCollectedHeap, 4*heapSize())
+	live := heapSize()
+	garbage := min(3*live, max(usualGarbage, live/2))
+	nextCollection = max(minCollectedHeap, live+garbage)
 }
 
 // heapSize returns the size of all objects in bytes, including garbage.

@@ -115,7 +115,7 @@ func Foreign(name string, tests []string) scenario.Suite {
 	suite := scenario.Suite{Name: name}
 	for _, test := range tests {
 		suite.Scenarios = append(suite.Scenarios, scenario.Scenario{
-			Name: test, Claim: "This test passes.", Paper: "the course", Replicas: usualSize, IsForeign: true,
+			Name: test, Claim: "This test must pass.", Paper: "the course", Replicas: usualSize, IsForeign: true,
 		})
 	}
 	return suite

@@ -224,7 +224,7 @@ func TestPartA(t *testing.T) {
 	target := built(t, dir, "-part", "A")
 	r, stdout := execute(t, target, "-part", "A")
 	require.Equal(t, results.Passed, r.Verdict(), stdout)
-	require.Regexp(t, `passed: 12 of 12 scenarios passed, \d+ skipped \(missing: parts after A\)`, stdout)
+	require.Regexp(t, `passed: 12 of 12 scenarios passed, \d+ skipped\n`, stdout)
 
 	for bug, run := range map[string]string{
 		"terms of replies": "StaleHeartbeats", "old votes": "VotesOfEarlierTerms",

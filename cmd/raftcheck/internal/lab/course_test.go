@@ -70,6 +70,37 @@ func TestPartsChooseTheCoursesTests(t *testing.T) {
 		[]string{partOfTest("TestReElection"), partOfTest("TestBackup"), partOfTest("TestPersist1")})
 }
 
+func TestTestFilesAreSortedByWhatTheyUse(t *testing.T) {
+	dir := courseLab(t)
+	for name, code := range map[string]string{
+		"extra":   "func TestExtra3A(t *testing.T) { play(t) }",
+		"play":    "func play(t *testing.T) { makeConfig(t, false) }",
+		"unit":    "type fixture int\nfunc TestUnit(t *testing.T) { help() }",
+		"helpers": "func help() (f fixture, t *testing.T) { return }",
+	} {
+		writeFile(t, filepath.Join(dir, "src", "raft", name+"_test.go"), "package raft\nimport \"testing\"\n"+code)
+	}
+	r, stdout := resultsOf(t, "-run", "Extra", dir)
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
+	require.Contains(t, stdout, "also use go test: TestUnit\n")
+}
+
+func TestGeneratorInAPackageVariableDependsOnTheSeed(t *testing.T) {
+	dir := courseLab(t)
+	writeFile(t, filepath.Join(dir, "src", "raft", "coin_test.go"), `package raft
+import ("math/rand"; "testing"; "time")
+var coin = rand.New(rand.NewSource(time.Now().UnixNano()))
+func TestCoin3A(t *testing.T) { makeConfig(t, false); if coin.Intn(2) == 0 { t.Fatal("heads") } }`)
+	_, stdout := resultsOf(t, "-run", "Coin", "-seeds", "19", dir)
+	require.Regexp(t, `TestCoin3A \((\d|1[0-8]) of 19 seeds\)`, stdout)
+}
+
+func TestGradeMustIncludeTheGivenTests(t *testing.T) {
+	dir := courseLab(t)
+	_, err := parse([]string{"-grade", "-container", "-tests", dir, "-run", "agreement/", dir}, os.Stderr)
+	require.ErrorContains(t, err, "selects none of the tests")
+}
+
 func TestASeedDecidesTheCoursesTests(t *testing.T) {
 	for _, dir := range []string{courseLab(t), daemonLab(t)} {
 		before := contents(t, dir)

@@ -121,7 +121,7 @@ func (c *courseCopy) filesOf(pkg string) (files []file, err error) {
 	}
 	if slices.Contains(c.tested, pkg) {
 		tests, err := c.testFiles(pkg)
-		labs = append(labs, tests...)
+		labs = slices.Concat(labs, tests.courses, tests.helpers)
 		courseErr = errors.Join(courseErr, err)
 	}
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/raftcheck/raftcheck/adapters/lab/course"
 	"github.com/raftcheck/raftcheck/adapters/lab/profile"
 	"github.com/raftcheck/raftcheck/cmd/raftcheck/internal/launch"
+	"github.com/raftcheck/raftcheck/internal/base/terminal"
 	"github.com/raftcheck/raftcheck/internal/run/gotest"
 	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -47,6 +49,15 @@ func (o *options) findTests() error {
 	return nil
 }
 
+// checkTestsAreChosen returns an error if a grade would ignore -tests.
+func (o *options) checkTestsAreChosen() error {
+	if !o.grade || o.testsDir == "" || o.Has(results.CourseSuite) {
+		return nil
+	}
+	return fmt.Errorf("-run %s selects none of the tests in -tests; use -part for the Raft, and for a service "+
+		"a pattern such as 'kv/|course/(kvraft|rsm)'", o.Run)
+}
+
 // imitations are our scenarios with the bounds of a course's tests. They stand in where those tests do not run.
 var imitations = []string{"agreement/RPCBytes", "agreement/Count"}
 
@@ -70,13 +81,19 @@ func (o *options) addCourse(ctx context.Context, own *builder, target *launch.Ta
 	if len(tests.tests) == 0 && len(tests.problems) == 0 && !o.IsSet("run") && o.Schedule == "" {
 		notes = append(notes, o.describeNoTests()...)
 	}
+	if len(tests.leftOut) > 0 && (o.Has(results.CourseSuite) || !o.IsSet("run")) {
+		notes = append(notes, "These tests did not run, so also use go test: "+strings.Join(tests.leftOut, ", "))
+	}
 
 	target.Services[results.CourseSuite] = course.Implementation
 	target.Services[results.RaceSuite] = course.Implementation
 	target.Env = append(target.Env, "VIS_ENABLE=never") // The tester's picture would be in a temporary directory.
 	target.AfterPass = launch.AfterPass{
-		Suite:   results.RaceSuite,
-		Prepare: func(ctx context.Context) error { return racy.buildCourse(ctx, tests, o.chosenPackages()) },
+		Suite: results.RaceSuite,
+		Prepare: func(ctx context.Context) error {
+			terminal.Println(os.Stderr, "Passed so far. Compiling the course's tests with the race detector.")
+			return racy.buildCourse(ctx, tests, o.chosenPackages())
+		},
 	}
 	ownWorker := target.Worker
 	target.Worker = func(scenario string) []string {

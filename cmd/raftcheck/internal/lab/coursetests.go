@@ -2,7 +2,6 @@ package lab
 
 import (
 	"cmp"
-	"go/ast"
 	"maps"
 	"path"
 	"regexp"
@@ -40,6 +39,8 @@ type courseTests struct {
 	tests  []courseTest
 	// problems says for some packages why their tests cannot run.
 	problems map[string]error
+	// leftOut has the other test functions of these packages.
+	leftOut []string
 }
 
 // findCourseTests returns the tests of the Raft first.
@@ -93,7 +94,8 @@ func (t *courseTests) add(template courseTest) {
 	if err != nil {
 		t.problems[template.pkg] = err
 	}
-	for _, s := range files {
+	t.leftOut = append(t.leftOut, files.leftOut()...)
+	for _, s := range files.courses {
 		for _, function := range s.testFunctions() {
 			test := template
 			test.function = function
@@ -107,30 +109,11 @@ func (t *courseTests) add(template courseTest) {
 	}
 }
 
-// testerConstructor matches the functions with which the tests of all years make their cluster.
-var testerConstructor = regexp.MustCompile(`^[mM]ake_?([cC]onfig|Test)`)
-
-// testFiles returns the files of a package that have the course's tests or their helpers. A student's unit tests use
-// no tester, and may need real time or files.
-func (t *courseTests) testFiles(pkg string) ([]source, error) {
+// testFiles returns the test files of a package.
+func (t *courseTests) testFiles(pkg string) (testFiles, error) {
 	files, err := readFiles(t.course.top, t.course.dirOf(t.student.counterpart(pkg, t.course)), isTestFile)
-	return slices.DeleteFunc(files, func(s source) bool {
-		names := slices.AppendSeq(slices.Collect(maps.Keys(identifiers(s.file))), maps.Keys(selected(s.file, "")))
-		usesTester := slices.ContainsFunc(names, testerConstructor.MatchString)
-		return strings.HasSuffix(s.file.Name.Name, "_test") || len(s.testFunctions()) > 0 && !usesTester
-	}), err
-}
-
-// testFunctions returns the names of the file's tests.
-func (s source) testFunctions() (names []string) {
-	for _, d := range s.file.Decls {
-		f, ok := d.(*ast.FuncDecl)
-		if ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Test") &&
-			slices.Equal(typesOf(f.Type.Params), []string{"*testing.T"}) {
-			names = append(names, f.Name.Name)
-		}
-	}
-	return names
+	isInstructors := t.course != t.student
+	return sortTestFiles(files, isInstructors), err
 }
 
 // partInName matches the end of a name such as TestBackup3B.

@@ -89,8 +89,7 @@ func TestWrongArgumentsAreExplained(t *testing.T) {
 		says string
 	}{
 		{nil, "expected one directory with your lab, got 0\nusage: raftcheck lab "},
-		{[]string{"testdata/2024", "-part", "C"},
-			`-part must be A or B, got "C"; for later parts, -run selects suites`},
+		{[]string{"testdata/2024", "-part", "E"}, `-part must be A, B, C or D, got "E"`},
 		{[]string{"-part", "A", "testdata/2024", "-run", "reads/"}, "-run reads/ matches no scenario; " +
 			"docs/scenarios.md lists them (-part selects only scenarios from the election and agreement suites)"},
 	} {

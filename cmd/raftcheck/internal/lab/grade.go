@@ -262,7 +262,8 @@ func (p *part) entry(points float64) entry {
 		e.Output += "; violated: " + strings.Join(p.violated, ", ")
 	}
 	if p.courseTests > 0 {
-		e.Output += fmt.Sprintf("; %d of the course's %d tests passed", p.courseTests-len(p.failedCourse), p.courseTests)
+		passed := p.courseTests - len(p.failedCourse)
+		e.Output += fmt.Sprintf("; %d of the course's %d tests passed", passed, p.courseTests)
 	}
 	if len(p.failedCourse) > 0 {
 		e.Output += ", but not " + strings.Join(p.failedCourse, ", ")

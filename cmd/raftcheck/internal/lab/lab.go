@@ -146,7 +146,10 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	if !o.grade { // A submission must not choose its own tests.
 		o.RegressionsBase = o.dir
 	}
-	return o, o.explainPart(o.Check(o.isInPart))
+	if err := o.explainPart(o.Check(o.isInPart)); err != nil {
+		return o, err
+	}
+	return o, o.checkTestsAreChosen()
 }
 
 // failingTime returns [launch.Target.FailingTime].

@@ -45,9 +45,8 @@ func TestTinyKVSkipsEntriesInReady(t *testing.T) {
 	testenv.Long(t, "builds a checkout")
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "tinykv"))))
-	replaceIn(t, filepath.Join(dir, "raft", "rawnode.go"),
-		"l.from(l.stable + 1)", "l.from(min(l.stable+2, l.LastIndex()+1))")
-	_, stdout := execute(t, built(t, dir), "-run", "agreement/ConcurrentStarts")
+	replaceIn(t, filepath.Join(dir, "raft", "rawnode.go"), "l.from(l.stable + 1)", "[]pb.Entry{{Index: l.stable + 2}}")
+	_, stdout := execute(t, built(t, dir), "-run", "election/InitialElection")
 	require.Regexp(t, `Ready.Entries has index \d+, but the stored log ends at index`, stdout)
 }
 
