@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/base/payload"
+	"github.com/raftcheck/raftcheck/internal/base/stack"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
@@ -182,7 +183,7 @@ func (p *peer) Call(svcMeth string, args, reply any) bool {
 		// Unlike Send, Call need not return here: it fails after a delay, so a loop lets virtual time advance.
 		<-p.node.gone
 	}
-	growStack()
+	stack.Grow()
 	to := reflect.ValueOf(reply)
 	if to.Kind() != reflect.Pointer || to.IsNil() {
 		p.report(fmt.Errorf("labrpc: call %s: reply must be a non-nil pointer, got %T", svcMeth, reply))
@@ -204,18 +205,6 @@ func (p *peer) Call(svcMeth string, args, reply any) bool {
 	}
 	return true
 }
-
-// growStack gives the goroutine the stack that a call needs. Most calls have a new goroutine. Its stack would
-// otherwise be copied twice, when it has many frames.
-//
-//go:noinline
-func growStack() byte {
-	var room [10 << 10]byte
-	return room[stackIndex]
-}
-
-// stackIndex is 0. The compiler must not know that.
-var stackIndex int
 
 func (p *peer) request(svcMeth string, args any) (*datagram, error) {
 	content, err := payload.New(args)

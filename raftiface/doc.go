@@ -88,8 +88,7 @@
 //
 // The type of each command is registered with encoding/gob. A replica may keep a command
 // as it is, or encode it and deliver an equal value. It must not modify it. If a library
-// accepts only bytes, its adapter encodes the commands. It needs a new encoder for each
-// command, because a gob stream describes each type only once. Messages may contain
+// accepts only bytes, its adapter calls [EncodeCommand] and [DecodeCommand]. Messages may contain
 // commands as they are, because the network copies its arguments.
 //
 // # Time, randomness and goroutines

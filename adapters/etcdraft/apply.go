@@ -90,7 +90,7 @@ func (r *Raft) apply(ready raft.Ready) {
 		case len(e.GetData()) > 0:
 			msgs = append(msgs, raftiface.ApplyMsg{
 				CommandValid: true,
-				Command:      decodeCommand(e.GetData()),
+				Command:      raftiface.DecodeCommand(e.GetData()),
 				CommandIndex: int(e.GetIndex()),
 			})
 		}

@@ -105,7 +105,7 @@ func (r *Raft) tick() {
 
 // Start implements [raftiface.Raft].
 func (r *Raft) Start(command any) (index, term int, isLeader bool) {
-	data := encodeCommand(command)
+	data := raftiface.EncodeCommand(command)
 	r.do(func() {
 		if !r.config.DisableProposalForwarding && !r.leads() {
 			r.forwardNoOps()

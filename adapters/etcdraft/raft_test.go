@@ -302,14 +302,14 @@ func TestReadIndexOfKilledLeader(t *testing.T) {
 func TestCommandRoundTrip(t *testing.T) {
 	for _, command := range []any{0, -7, "", "text", []byte{1, 2}, 1.5, true,
 		cluster.Command{ID: 3, Input: cluster.Input{Kind: checker.Put, Key: "k", Value: "v"}}} {
-		require.Equal(t, command, decodeCommand(encodeCommand(command)))
+		require.Equal(t, command, raftiface.DecodeCommand(raftiface.EncodeCommand(command)))
 	}
 }
 
 func TestCommandThatIsNotRegistered(t *testing.T) {
 	require.PanicsWithValue(t,
 		"etcdraft: encode a command of type etcdraft.Message: gob: type not registered for interface: etcdraft.Message",
-		func() { encodeCommand(Message{}) })
+		func() { raftiface.EncodeCommand(Message{}) })
 }
 
 func TestTranslateRejection(t *testing.T) {

@@ -1,10 +1,6 @@
 package etcdraft
 
 import (
-	"bytes"
-	"encoding/gob"
-	"fmt"
-
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -171,22 +167,4 @@ func meaningOf(m *raftpb.Message) raftiface.Message {
 		meaning.Last = raftiface.EntryID{Index: int(at.GetIndex()), Term: int(at.GetTerm())}
 	}
 	return meaning
-}
-
-// encodeCommand returns the data of an entry. A command of any type is allowed, but types
-// other than basic ones must be registered with encoding/gob.
-func encodeCommand(command any) []byte {
-	var b bytes.Buffer
-	if err := gob.NewEncoder(&b).Encode(&command); err != nil {
-		panic(fmt.Sprintf("etcdraft: encode a command of type %T: %v", command, err))
-	}
-	return b.Bytes()
-}
-
-// decodeCommand is the inverse of encodeCommand.
-func decodeCommand(data []byte) (command any) {
-	if err := gob.NewDecoder(bytes.NewReader(data)).Decode(&command); err != nil {
-		panic(fmt.Sprintf("etcdraft: decode a command of %d bytes: %v", len(data), err))
-	}
-	return command
 }

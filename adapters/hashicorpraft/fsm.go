@@ -2,8 +2,6 @@ package hashicorpraft
 
 import (
 	"bytes"
-	"encoding/gob"
-	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -171,7 +169,7 @@ func (f *fsm) deliver(e entry) {
 			MembershipValid: true, MembershipIndex: int(e.index), Membership: membershipOf(*e.configuration),
 		})
 	default:
-		f.send(raftiface.ApplyMsg{CommandValid: true, Command: decodeCommand(e.command), CommandIndex: int(e.index)})
+		f.send(raftiface.ApplyMsg{CommandValid: true, Command: raftiface.DecodeCommand(e.command), CommandIndex: int(e.index)})
 	}
 }
 
@@ -193,19 +191,3 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 
 // Release implements [raft.FSMSnapshot].
 func (s snapshot) Release() {}
-
-// encodeCommand encodes a command with encoding/gob. The service has registered its type.
-func encodeCommand(cmd any) []byte {
-	var b bytes.Buffer
-	if err := gob.NewEncoder(&b).Encode(&cmd); err != nil {
-		panic(fmt.Sprintf("hashicorpraft: encode a command of type %T: %v", cmd, err))
-	}
-	return b.Bytes()
-}
-
-func decodeCommand(data []byte) (cmd any) {
-	if err := gob.NewDecoder(bytes.NewReader(data)).Decode(&cmd); err != nil {
-		panic(fmt.Sprintf("hashicorpraft: decode a command of the log: %v", err))
-	}
-	return cmd
-}

@@ -138,7 +138,7 @@ const startTimeout = 40 * time.Millisecond
 func (r *Raft) Start(cmd any) (index, term int, isLeader bool) {
 	mark, placed := r.starts.begin()
 	defer r.starts.end(mark)
-	future := r.raft.ApplyLog(raft.Log{Data: encodeCommand(cmd), Extensions: mark}, startTimeout)
+	future := r.raft.ApplyLog(raft.Log{Data: raftiface.EncodeCommand(cmd), Extensions: mark}, startTimeout)
 	p, ok := r.placeOf(placed, func() error {
 		err := r.await(future)
 		r.checkCommand(future, err, mark)

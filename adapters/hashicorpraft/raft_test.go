@@ -225,7 +225,7 @@ func (s *service) snapshots() (all []raftiface.ApplyMsg) {
 
 func (s *service) apply(from, to uint64) {
 	for i := from; i <= to; i++ {
-		s.fsm.Apply(&raft.Log{Index: i, Term: 1, Data: encodeCommand(int(i))})
+		s.fsm.Apply(&raft.Log{Index: i, Term: 1, Data: raftiface.EncodeCommand(int(i))})
 	}
 }
 

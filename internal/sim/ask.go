@@ -3,6 +3,8 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"github.com/raftcheck/raftcheck/internal/base/stack"
 )
 
 // mayStayUnanswered has the methods that need not return once their replica has crashed. A Raft may pass these requests
@@ -19,6 +21,9 @@ func Ask[T any](in *Instance, name string, fallback T, f func() T) T {
 	c := in.newCall(in.promptTimeout(), name)
 	c.abandon = func() { results <- fallback }
 	go func() {
+		if name == "Start" { // It saves and sends.
+			stack.Grow()
+		}
 		result := fallback
 		defer func() { results <- result }()
 		c.run(func() { result = f() })

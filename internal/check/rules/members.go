@@ -356,6 +356,9 @@ func (m *model) quorumIndex(replica, applied int) (highest int) {
 			return math.MaxInt // it commits alone
 		}
 		for kind, acks := range m.acks {
+			if !slices.ContainsFunc(acks, func(n int) bool { return highest < n && n < math.MaxInt }) {
+				continue // These cannot raise the result.
+			}
 			if n := kind.quorumIndex(members, acks); n < math.MaxInt {
 				highest = max(highest, n)
 			}
@@ -387,7 +390,8 @@ func (k ackKind) quorumIndex(m raftiface.Membership, acks []int) int {
 		if k.ownTermOnly {
 			need = len(voters)/2 + 1
 		}
-		var each []int
+		const usualVoters = 8 // A constant capacity keeps the slice on the stack.
+		each := make([]int, 0, usualVoters)
 		for _, v := range voters {
 			each = append(each, acks[v])
 		}

@@ -2,7 +2,6 @@ package simtest
 
 import (
 	"bytes"
-	"encoding/gob"
 	"fmt"
 	"log"
 	"testing"
@@ -19,11 +18,7 @@ import (
 type Raft struct{ node *replog.Node }
 
 func (r *Raft) Start(command any) (int, int, bool) {
-	var data bytes.Buffer
-	if err := gob.NewEncoder(&data).Encode(&command); err != nil {
-		panic(err)
-	}
-	index, term, err := r.node.Propose(data.Bytes())
+	index, term, err := r.node.Propose(raftiface.EncodeCommand(command))
 	return int(index), int(term), err == nil
 }
 
@@ -58,10 +53,7 @@ func (s storage) ReadAll() ([]byte, error) { return s.disk.ReadRaftState(), nil 
 type stateMachine struct{ applyCh chan<- raftiface.ApplyMsg }
 
 func (s stateMachine) Apply(index uint64, data []byte) {
-	var command any
-	if err := gob.NewDecoder(bytes.NewReader(data)).Decode(&command); err != nil {
-		panic(err)
-	}
+	command := raftiface.DecodeCommand(data)
 	s.applyCh <- raftiface.ApplyMsg{CommandValid: true, Command: command, CommandIndex: int(index)}
 }
 
