@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,6 +34,7 @@ type options struct {
 	packages []string
 	ignore   string // see [worker.Options.Ignore]
 	race     bool
+	failFast bool
 	cover    bool
 	dir      string // for results and reports
 	keepsDir bool   // the user has named dir, or needs the coverage profile in it
@@ -53,6 +55,7 @@ func parse(args []string, stdout io.Writer) (o options, err error) {
 	o.Define(flags)
 	flags.StringVar(&o.ignore, "ignore", "", worker.IgnoreUsage)
 	flags.BoolVar(&o.race, "race", false, "build with the race detector, and fail on any data race")
+	flags.BoolVar(&o.failFast, "failfast", false, "stop at the first failure")
 	flags.BoolVar(&o.cover, "cover", false, "write a coverage profile of your code to the results directory")
 	flags.StringVar(&o.dir, "o", "", "write results and reports to `DIR` (default: a new temporary directory)")
 	flags.BoolVar(&o.verbose, "v", false, cli.VerboseUsage)
@@ -158,7 +161,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 	if err := tests.runScenarios(ctx, batch.First, batch.Count, 0); err != nil {
 		return err
 	}
-	if len(packages.plain) > 0 && ctx.Err() == nil {
+	if len(packages.plain) > 0 && ctx.Err() == nil && !o.hasFailedFast() {
 		if err := tests.run(ctx, packages.plain, nil); err != nil {
 			return err
 		}
@@ -178,7 +181,7 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 		return err
 	}
 	var lines []results.Line
-	if len(r.Problems) == 0 { // otherwise these explain why nothing ran
+	if len(r.Problems) == 0 && !o.hasFailedFast() { // otherwise these explain why nothing ran
 		lines = o.unchecked(r, packages.simulated, batch.Count)
 	}
 	if o.cover {
@@ -198,6 +201,15 @@ func (o *options) runAll(ctx context.Context, stderr io.Writer) error {
 		lines = append(lines, results.Line{Note: note, Priority: results.Advisory})
 	}
 	return results.Append(o.dir, append(lines, results.Line{Finished: &batch})...)
+}
+
+// hasFailedFast reports whether -failfast has ended the tests.
+func (o *options) hasFailedFast() bool {
+	if !o.failFast {
+		return false
+	}
+	r, err := results.Read(o.dir)
+	return err == nil && slices.ContainsFunc(r.Runs, results.Run.Failed)
 }
 
 // unchecked returns a problem for everything that the command line asks for and the results lack.

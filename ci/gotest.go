@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/base/terminal"
 	"github.com/raftcheck/raftcheck/internal/goruntime"
 	"github.com/raftcheck/raftcheck/internal/run/coverage"
-	"github.com/raftcheck/raftcheck/internal/run/driver"
 	"github.com/raftcheck/raftcheck/internal/run/gotest"
 	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/run/worker"
@@ -38,14 +36,12 @@ func (o *options) newGoTest(temp process.Temp, stderr io.Writer) (goTest, error)
 
 // runScenarios runs the packages with scenarios, with a number of seeds or for a given time per scenario.
 func (g goTest) runScenarios(ctx context.Context, first, seeds uint64, each time.Duration) error {
-	// Each process that runs scenarios uses one processor. The processes run seeds of the same
-	// scenario if there are several, and different packages otherwise.
-	processors := runtime.GOMAXPROCS(0)
-	procs := driver.Processes(seeds, processors)
-	if each > 0 || len(g.packages) == 1 {
-		procs = processors
+	// The scenarios of one package keep all processors busy, but -p also limits the compiler.
+	args := slices.Clone(g.packages)
+	if len(g.packages) > 1 {
+		g.compile(ctx)
+		args = append(args, "-p=1")
 	}
-	args := slices.Concat([]string{"-cpu=1", fmt.Sprint("-p=", max(1, processors/procs))}, g.packages)
 	var env []string
 	if g.cover {
 		cover, err := g.prepareCoverage(ctx, g.temp)
@@ -55,7 +51,7 @@ func (g goTest) runScenarios(ctx context.Context, first, seeds uint64, each time
 		args = append(args, cover...)
 		env = append(env, coverage.DirVar+"="+countersDir(g.temp))
 	}
-	args = append(args, "-raft.isolate", fmt.Sprint("-raft.procs=", procs), "-raft.artifacts="+g.dir)
+	args = append(args, "-raft.isolate", "-raft.artifacts="+g.dir)
 	args = append(args, fmt.Sprint("-raft.seed=", first), fmt.Sprint("-raft.seeds=", seeds))
 	args = append(args, worker.Options{Ignore: g.ignore}.Args(gotest.FlagPrefix)...)
 	if g.scenarios != nil {
@@ -68,9 +64,18 @@ func (g goTest) runScenarios(ctx context.Context, first, seeds uint64, each time
 	return g.run(ctx, args, env)
 }
 
+// compile compiles the packages and their tests. go test reports any errors.
+func (g goTest) compile(ctx context.Context) {
+	args := slices.Concat([]string{"list", "-export", "-test", fmt.Sprint("-race=", g.race)}, g.packages)
+	_ = g.temp.Command(ctx, slices.Concat(os.Environ(), g.toolchain.Env), g.toolchain.Go, args...).Run()
+}
+
 // run runs go test with further arguments and environment variables, and records the failures outside of scenarios.
 func (g goTest) run(ctx context.Context, more, env []string) error {
-	args := []string{"test", "-json", "-count=1", "-timeout=0"}
+	args := []string{"test", "-json", "-count=1", "-timeout=0", "-vet=off"} // vet would compile everything again
+	if g.failFast {
+		args = append(args, "-failfast")
+	}
 	if g.race {
 		args = append(args, "-race")
 	}

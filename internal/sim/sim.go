@@ -45,6 +45,8 @@ type Config struct {
 	// other random numbers, and messages and threads get other delays. The scenario's own choices, the workload and the
 	// configuration still follow from Seed alone.
 	Variation int
+	// Horizon, if not 0, is the time after which a random scenario injects no more faults and sends no more operations.
+	Horizon time.Duration
 	// Choices overrides the seed's choice for each option that offers the given value.
 	Choices map[string]string
 	// WatchChoice, if not nil, gets each choice at once, on any goroutine.
@@ -81,6 +83,9 @@ type Config struct {
 	// Debug, if not nil, stops a node for a debugger.
 	Debug *debugger.Request
 }
+
+// Horizon returns [Config.Horizon].
+func (s *Sim) Horizon() time.Duration { return s.config.Horizon }
 
 // TimingSeed returns the seed for everything that [Config.Variation] changes.
 func (c *Config) TimingSeed() uint64 {

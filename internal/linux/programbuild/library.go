@@ -41,7 +41,8 @@ func BuildLibrary(t *testing.T, l libraryiface.Library, cover bool) (programs.Se
 }
 
 // findOffer starts a cluster, because only Start tells which functions a replica has. If the cluster does not form,
-// the offer has Status, so that no scenario is skipped that would report why. Workers get the answer through their environment.
+// the offer has Status, so that no scenario is skipped that would report why. Workers get the answer through their
+// environment.
 func findOffer(t *testing.T, setup programs.Setup) (offer library.Offer) {
 	variable := fmt.Sprintf("RAFTCHECK_OFFER_%x", setup.ClientEnv[0]) // That names the call of BuildLibrary.
 	if worker.Assigned() != nil && json.Unmarshal([]byte(os.Getenv(variable)), &offer) == nil {

@@ -72,7 +72,10 @@ func (p Pattern) Unchecked(r *results.Results) (lines []results.Line) {
 // UncheckedTests is [Pattern.Unchecked] for a pattern in the syntax of go test, such as "TestRaft/election".
 func UncheckedTests(pattern string, r *results.Results) (lines []results.Line) {
 	for _, text := range splitAt('|', pattern) {
-		isChecked := func(run results.Run) bool { return wasChecked(run) && selectsTest(text, run.Test) }
+		isChecked := func(run results.Run) bool {
+			_, name, _ := strings.Cut(run.Test, " ") // after the package
+			return wasChecked(run) && RunsTest(text, "", name)
+		}
 		if !slices.ContainsFunc(r.Runs, isChecked) {
 			lines = append(lines, uncheckedLine(text))
 		}
@@ -80,18 +83,35 @@ func UncheckedTests(pattern string, r *results.Results) (lines []results.Line) {
 	return lines
 }
 
-// selectsTest reports whether go test -run selects a test, given as "package Test/subtest". Like package testing, it
-// matches level by level, and treats spaces as underscores. The pattern must have no top-level "|".
-func selectsTest(pattern, test string) bool {
-	_, name, _ := strings.Cut(test, " ")
+// RunsTest reports whether go test runs the test with a full name, given its flags -run and -skip.
+func RunsTest(run, skip, name string) bool {
 	levels := strings.Split(name, "/")
-	parts := splitAt('/', strings.ReplaceAll(pattern, " ", "_"))
-	for i := range min(len(levels), len(parts)) {
-		if matches, _ := regexp.MatchString(parts[i], levels[i]); !matches {
+	if matches, _ := matchLevels(run, levels); !matches {
+		return false
+	}
+	for n := 1; n <= len(levels) && skip != ""; n++ {
+		if matches, isPartial := matchLevels(skip, levels[:n]); matches && !isPartial {
 			return false
 		}
 	}
 	return true
+}
+
+// matchLevels matches as package testing does: level by level, and with underscores for spaces. isPartial means that
+// the first alternative that matches has more levels than the name.
+func matchLevels(pattern string, levels []string) (matches, isPartial bool) {
+	for _, alternative := range splitAt('|', pattern) {
+		parts := splitAt('/', strings.ReplaceAll(alternative, " ", "_"))
+		matches = true
+		for i := range min(len(levels), len(parts)) {
+			isMatch, _ := regexp.MatchString(parts[i], levels[i])
+			matches = matches && isMatch
+		}
+		if matches {
+			return true, len(levels) < len(parts)
+		}
+	}
+	return false, false
 }
 
 // wasChecked reports whether a run reached its scenario's target state or found a failure.
@@ -113,17 +133,23 @@ func (a alternative) selects(name string, all []string) bool {
 
 // splitAt splits a regular expression at each separator outside of brackets.
 func splitAt(separator byte, pattern string) (all []string) {
-	depth := 0 // of nested brackets
-	start := 0 // of the current part
+	depth := 0   // of nested parentheses
+	classes := 0 // that are open; parentheses in them are plain characters
+	start := 0   // of the current part
 	for i := 0; i < len(pattern); i++ {
-		switch pattern[i] {
-		case '\\':
+		switch c := pattern[i]; {
+		case c == '\\':
 			i++
-		case '(', '[':
+		case c == '[':
+			classes++
+		case c == ']':
+			classes = max(0, classes-1)
+		case classes > 0:
+		case c == '(':
 			depth++
-		case ')', ']':
+		case c == ')':
 			depth--
-		case separator:
+		case c == separator:
 			if depth == 0 {
 				all = append(all, pattern[start:i])
 				start = i + 1

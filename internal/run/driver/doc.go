@@ -4,9 +4,10 @@
 //
 // # Spending time
 //
-// All commands spend their time in the same way (policy.go). First each scenario runs its default seeds, the cheapest
-// scenarios first. If these pass, a command may run the scenarios again with [Plan.Each], which gives most of the time
-// to the random ones. When runs only repeat known causes, the driver leaves out the rest, and says so in the results.
+// All commands put their tasks into one queue (queue.go), which a pool of workers serves (pool.go). It begins with what
+// has failed before, and then alternates between scripted runs, the cheapest first, and random ones. If the default
+// seeds pass, a command may run the scenarios again with [Plan.Each], which gives most of the time to the random ones.
+// When runs only repeat known causes, the driver leaves out the rest, and says so in the results (policy.go).
 //
 // # From a seed to a report
 //
@@ -24,10 +25,9 @@
 //
 // # Processes
 //
-// The goroutines of a run take turns, and they are faster on one CPU than on several. So the driver distributes
-// four or more seeds of a scenario over one worker process per CPU (parts.go). Each process gets a range of
-// seeds, and writes a line of JSON for each run to a pipe (process.go). The driver reports the runs in the order of
-// their seeds, and writes all files.
+// The goroutines of a run take turns, and they are faster on one CPU than on several. So a worker is a process with one
+// CPU. It gets a range of one scenario's seeds (parts.go), and writes a line of JSON for each run to a pipe
+// (process.go). The driver reports a scenario's runs in the order of their seeds, and writes all files.
 //
 // A panic in a goroutine of the implementation ends its process, and so do os.Exit, log.Fatal and a concurrent map
 // write. In a worker process, this fails one run (exit.go), and a new process runs the seeds after it. The output of

@@ -35,7 +35,7 @@ type Task struct {
 
 // Workers say where the code of the implementation runs.
 type Workers struct {
-	// InProcess runs a job in this process. If it is nil, all jobs get a process of their own.
+	// InProcess runs all seeds in this process. If it is nil, they run in worker processes.
 	InProcess func(context.Context, worker.Job) iter.Seq[worker.Answer]
 	// Command returns the command for a worker process that runs tasks, in their order.
 	Command func(ctx context.Context, ids []string) (*exec.Cmd, error)
@@ -52,8 +52,8 @@ type Workers struct {
 
 // A Reporter connects a task to its front end, which is go test or a subcommand.
 type Reporter interface {
-	// Report gets each line of the results, on the goroutine that called [Driver.Run]. For a run, text describes its
-	// failure, and says where its files are.
+	// Report gets each line of the results, on a goroutine of the task. For a run, text describes its failure, and says
+	// where its files are.
 	Report(line results.Line, text string)
 	// Command returns the shell command with which the user can reproduce runs. It may be called on any goroutine.
 	Command(Replay) string
@@ -152,9 +152,8 @@ func (d *Driver) Skipped(t Task) *results.Skipped {
 // ErrSeeds is returned by [Driver.Run] if the user edits a run ([worker.Options.Change]) but selects several seeds.
 var ErrSeeds = errors.New("changes apply to a single run")
 
-// Run runs a scenario with all its seeds, and reports the results. It returns an error if seeds are missing, for
-// example because ctx has ended.
-func (d *Driver) Run(ctx context.Context, t Task) error {
+// run is [Driver.Run] for a task in a queue.
+func (d *Driver) run(ctx context.Context, t Task, turns *turns) error {
 	if skipped := d.Skipped(t); skipped != nil {
 		t.Reporter.Report(results.Line{Skipped: skipped}, "")
 		return nil
@@ -164,7 +163,14 @@ func (d *Driver) Run(ctx context.Context, t Task) error {
 		return err
 	}
 
+	running, cancel := d.untilStopped(ctx)
+	defer cancel()
+	if !turns.next.wait(running) && ctx.Err() != nil {
+		return fmt.Errorf("interrupted (%v) before its first seed", context.Cause(ctx))
+	}
+
 	s := d.newTask(t)
+	s.turns = turns
 	if t.Regression != nil {
 		s.asRegression(t.Regression)
 	}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"math"
-	"runtime"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
@@ -15,26 +13,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/run/worker"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
-
-// Processes returns the default number of worker processes for a scenario: one for every two seeds, but at least one
-// and at most one per CPU.
-func Processes(seeds uint64, processors int) int {
-	return int(max(1, min(uint64(processors), seeds/2)))
-}
-
-// processesFor returns the number of workers that share a number of seeds.
-func (p *Plan) processesFor(seeds uint64) int {
-	if p.Processes <= 0 {
-		return Processes(seeds, runtime.GOMAXPROCS(0))
-	}
-	return int(min(uint64(p.Processes), seeds))
-}
-
-// ProcessesFor returns the number of workers that a task has at the same time.
-func (d *Driver) ProcessesFor(t Task) int {
-	_, seeds := d.plan.seeds(t.Scenario)
-	return d.plan.processesFor(cmp.Or(seeds, math.MaxUint64))
-}
 
 // maxSeedsPerProcess is the maximum number of seeds for a process. It is large enough to pay for the
 // start of the process, and small enough to rerun all of them if a failure depends on
@@ -44,31 +22,34 @@ const maxSeedsPerProcess = 100
 // A part is a range of seeds for one process. If the process ends early, another one runs
 // the rest.
 type part struct {
+	task       *task    // with the options for these seeds
 	first, end uint64   // end is exclusive
 	runs       chan run // has room for all runs
 	err        error    // set before runs is closed
 }
 
-// partSize returns the number of seeds for a process if n processes run at the same time. The parts are equal, so that
-// the processes finish together.
-func partSize(seeds, n uint64) uint64 {
-	rounds := ceilDiv(seeds, n*maxSeedsPerProcess)
-	return ceilDiv(seeds, n*rounds)
+// partSize returns the number of seeds for the next process, given how many have started and how many are left. The
+// parts begin small, so that other scenarios get their turns, and end small, so that the workers finish together. They
+// do not depend on the number of workers, because runs in one process can affect each other.
+func (p place) partSize(started, left uint64) uint64 {
+	const (
+		minEvents = 20_000 // that pay for the start of a process
+		maxEvents = 400_000
+	)
+	size := min(started, left/2, uint64(maxEvents/p.cost))
+	return min(max(size, uint64(minEvents/p.cost), 1), maxSeedsPerProcess, left)
 }
 
-// ceilDiv returns a/b rounded up, for a > 0. It does not overflow for the largest a.
-func ceilDiv(a, b uint64) uint64 { return (a-1)/b + 1 }
-
-// inProcesses runs the seeds in [first, end) in n processes at a time. It yields the runs in the
-// order of their seeds. An error is the last value. It returns after all processes have ended.
-func (s *task) inProcesses(ctx context.Context, first, end uint64, n int) iter.Seq2[run, error] {
+// inProcesses runs the seeds in [first, end) in worker processes. It yields the runs in the order of their seeds. An
+// error is the last value. It returns after all processes have ended.
+func (s *task) inProcesses(ctx context.Context, first, end uint64) iter.Seq2[run, error] {
 	return func(yield func(run, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 
 		// After a stop, the loop still drains every part, which waits for its process.
 		stopped := false
-		for p := range s.startParts(ctx, first, end, n) {
+		for p := range s.startParts(ctx, first, end) {
 			for r := range p.runs {
 				if stopped {
 					continue
@@ -87,39 +68,54 @@ func (s *task) inProcesses(ctx context.Context, first, end uint64, n int) iter.S
 	}
 }
 
-// startParts runs the parts in up to n processes at a time, and sends each part on the returned channel as it starts.
-// The caller must drain the channel. Concurrent processes each get GOMAXPROCS=1.
-func (s *task) startParts(ctx context.Context, first, end uint64, n int) <-chan *part {
-	size := partSize(end-first, uint64(n))
-	parts := make(chan *part, n)
-	running := make(chan struct{}, n) // a semaphore with one element for each process
+// startParts runs each part when it is its turn, and sends it on the returned channel as it starts. The caller must
+// drain the channel.
+func (s *task) startParts(ctx context.Context, first, end uint64) <-chan *part {
+	parts := make(chan *part, maxUnreportedParts)
 	go func() {
 		defer close(parts)
+		defer s.turns.end()
 		for next := first; next < end; {
-			running <- struct{}{}
-			if ctx.Err() != nil || next > first && s.isOutOfTime() {
+			size := s.turns.partSize(next-first, end-next)
+			turn := s.turns.take(ctx, next-first+size)
+			if turn == nil {
 				return
 			}
-			p := &part{first: next, end: next + min(size, end-next), runs: make(chan run, size)}
+			if next > first && s.isOutOfTime() {
+				s.turns.release(turn)
+				return
+			}
+			p := &part{task: s.withoutBrokenRules(), first: next, end: next + size, runs: make(chan run, size)}
 			next = p.end
-			parts <- p
 			go func() {
-				defer func() { <-running }()
+				defer s.turns.release(turn)
 				defer close(p.runs)
-				p.err = s.runPart(ctx, p, n > 1)
+				p.err = p.task.runPart(ctx, p)
 			}()
+			parts <- p
 		}
 	}()
 	return parts
 }
 
+// maxUnreportedParts is how far a task may run ahead of its reports.
+const maxUnreportedParts = 256
+
+// runAlone runs one seed in a process of its own, on the worker that the task has.
+func (s *task) runAlone(ctx context.Context, seed uint64) (run, error) {
+	p := &part{first: seed, end: seed + 1, runs: make(chan run, 1)}
+	err := s.runPart(ctx, p)
+	close(p.runs)
+	return <-p.runs, cmp.Or(err, context.Cause(ctx))
+}
+
 // runPart runs the seeds of a part in a worker process. If the process dies, the first seed without an answer is
 // reported as failed, and a new process continues after it.
-func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
+func (s *task) runPart(ctx context.Context, p *part) error {
 	for seed := p.first; seed < p.end; {
 		began := time.Now() // of the current run
 		last := false       // the worker has said that no further answer follows
-		w := workerSpec{ids: []string{s.id}, job: s.job(seed, p.end-seed), oneProcessor: oneProcessor}
+		w := workerSpec{ids: []string{s.id}, job: s.job(seed, p.end-seed), oneProcessor: true}
 		if s.Scenario.IsForeign {
 			w.job.Seeds = 1
 		}
@@ -128,7 +124,7 @@ func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
 				return fmt.Errorf("it answered for %s of %s, seed %d, instead of %s, seed %d",
 					a.Name(), a.Implementation, a.Seed, s.Name(), seed)
 			}
-			p.runs <- run{Answer: a, ids: w.ids, first: w.job.First}
+			p.runs <- run{Answer: a, ids: w.ids, first: w.job.First, by: s}
 			began = time.Now()
 			last = a.Last
 			seed++
@@ -151,7 +147,7 @@ func (s *task) runPart(ctx context.Context, p *part, oneProcessor bool) error {
 		}
 
 		answer := s.answerForExit(ctx, seed, exit, time.Since(began))
-		p.runs <- run{Answer: answer, ids: w.ids, first: w.job.First}
+		p.runs <- run{Answer: answer, ids: w.ids, first: w.job.First, by: s}
 		seed++
 	}
 	return nil

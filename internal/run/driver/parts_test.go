@@ -6,19 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestProcesses(t *testing.T) {
-	for _, c := range []struct {
-		seeds            uint64
-		processors, want int
-	}{{1, 8, 1}, {3, 8, 1}, {4, 8, 2}, {15, 8, 7}, {1000, 8, 8}, {1000, 1, 1}} {
-		require.Equal(t, c.want, Processes(c.seeds, c.processors), "%d seeds, %d processors", c.seeds, c.processors)
+func TestPartsBeginAndEndSmall(t *testing.T) {
+	sizes := func(cost float64, seeds uint64) (all []uint64) {
+		for started := uint64(0); started < seeds; started += all[len(all)-1] {
+			all = append(all, place{cost: cost}.partSize(started, seeds-started))
+		}
+		return all
 	}
-}
-
-func TestPartSize(t *testing.T) {
-	for _, c := range []struct{ seeds, n, want uint64 }{
-		{1, 1, 1}, {100, 1, 100}, {101, 1, 51}, {4, 2, 2}, {7, 2, 4}, {250, 2, 63}, {1 << 63, 2, 100},
-	} {
-		require.Equal(t, c.want, partSize(c.seeds, c.n), "%d seeds, %d processes", c.seeds, c.n)
-	}
+	require.Equal(t, []uint64{1, 1, 2, 4, 8, 7, 3, 2, 1, 1}, sizes(20_000, 30))
+	require.Equal(t, []uint64{1, 1, 1}, sizes(1e6, 3))
+	require.Equal(t, []uint64{100, 100, 50}, sizes(100, 250))
 }

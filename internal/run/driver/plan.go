@@ -35,10 +35,9 @@ type Plan struct {
 	// HashTest, if not nil, returns [saved.Failure.Test] for the task with an ID and the name of its scenario.
 	HashTest func(id, scenario string) map[string]string
 
-	// Processes is the number of workers that share the seeds of a scenario. 0 means the result of the function
-	// [Processes].
+	// Processes is the number of workers. 0 or less means one for each processor.
 	Processes int
-	// FailFast ends a scenario at its first failure, and does not measure how often its variations fail.
+	// FailFast ends all scenarios at the first failure, and does not measure how often its variations fail.
 	FailFast bool
 	// IsSingleScenario means that the user waits for only one scenario. The searches that explain its failures then
 	// take longer.
@@ -84,6 +83,15 @@ func (p *Plan) seeds(sc scenario.Scenario) (first, n uint64) {
 		return p.First + n, untilOutOfTime
 	}
 	return p.First, n
+}
+
+// Runs returns how many runs a task has, up to a limit.
+func (d *Driver) Runs(t Task, limit uint64) uint64 {
+	if d.Skipped(t) != nil {
+		return 0
+	}
+	_, n := d.plan.seeds(t.Scenario)
+	return min(cmp.Or(n, limit), limit)
 }
 
 // checkSeeds returns an error if the seeds of a scenario contradict the user's other flags.

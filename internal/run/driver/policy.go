@@ -1,7 +1,6 @@
 package driver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,11 +12,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/rules"
 	"github.com/raftcheck/raftcheck/internal/run/results"
-	"github.com/raftcheck/raftcheck/internal/scenario"
 )
-
-// CompareCost orders the scenarios of a suite. Those with few seeds come first, because they take the least time.
-func CompareCost(a, b scenario.Scenario) int { return cmp.Compare(max(1, a.Seeds), max(1, b.Seeds)) }
 
 // share returns how many times [Plan.Each] a scenario gets, given its default number of seeds. Only scenarios that
 // depend on chance have several seeds, and those that find the most bugs have the most. They get most of the time for a
@@ -74,6 +69,9 @@ type policy struct {
 	stopped context.Context
 	stop    context.CancelCauseFunc
 
+	began          time.Time
+	firstViolation sync.Once
+
 	mu   sync.Mutex // guards the fields below
 	runs int
 	// hasOtherOutcome is false as long as every run has violated one of fatalProperties, with firstSignature.
@@ -86,14 +84,16 @@ type policy struct {
 	// broken has, for each protocol invariant, the set of scenarios that violated it.
 	broken map[outcome.Property]map[string]bool
 
-	examples []results.Line         // one failed run for each signature
-	hidden   map[string]bool        // the signatures that the summary merges into the group of another one
-	replayed map[string]results.Run // the last run that was replayed, by its excuse and signature
-	budget   time.Duration          // the time that earlier scenarios left over; negative if they took more
+	examples      []results.Line         // one failed run for each signature
+	hidden        map[string]bool        // the signatures that the summary merges into the group of another one
+	replayed      map[string]results.Run // the last run that was replayed, by its excuse and signature
+	untilNewCause time.Duration          // from began to the latest one
+	budget        time.Duration          // the time that earlier scenarios left over; negative if they took more
 }
 
 func newPolicy(runsAll bool) *policy {
 	p := &policy{
+		began:   time.Now(),
 		runsAll: runsAll, broken: map[outcome.Property]map[string]bool{}, failed: map[string]bool{},
 		hidden: map[string]bool{}, replayed: map[string]results.Run{},
 	}
@@ -105,6 +105,7 @@ func newPolicy(runsAll bool) *policy {
 var (
 	errAllAlike   = fmt.Errorf("the first %d runs all failed in the same way", sameFailures)
 	errRepeats    = errors.New("the latest failures had no new causes")
+	errFailFast   = errors.New("-failfast stops at the first failure")
 	errBrokenRaft = errors.New("they depend on the Raft, which fails more than a quarter of its scenarios")
 )
 
@@ -136,6 +137,7 @@ func (p *policy) add(r results.Run) (isNew bool) {
 	isNew = p.addSignature(r)
 	if isNew {
 		p.repeating = 0
+		p.untilNewCause = time.Since(p.began)
 	} else if !hadFailed {
 		p.repeating++
 	}
@@ -182,8 +184,8 @@ func (p *policy) isTooBrokenForServices() bool {
 }
 
 // claimReplay reports whether a failed run should be replayed, and records it if so. It should if it is the first one
-// with its signature, or is simpler than the last one that was replayed and has less than half of its events. So all
-// replays take at most twice the time of the first. A run that the summary cannot show is not replayed.
+// with its signature, the first scripted one, or simpler than the last one that was replayed with less than half of its
+// events. So replays take at most a few times as long as the first. A run that the summary cannot show is not replayed.
 func (p *policy) claimReplay(r results.Run) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -191,21 +193,32 @@ func (p *policy) claimReplay(r results.Run) bool {
 	if p.hidden[kind] {
 		return false
 	}
-	if last, ok := p.replayed[kind]; ok && (2*r.Events >= last.Events || results.CompareSimplicity(last, r) < 0) {
-		return false
+	if last, ok := p.replayed[kind]; ok {
+		isFirstScript := r.IsScripted() && !last.IsScripted()
+		if !isFirstScript && (2*r.Events >= last.Events || results.CompareSimplicity(last, r) < 0) {
+			return false
+		}
 	}
 	p.replayed[kind] = r
 	return true
 }
 
 // searchTime returns the time for each search that explains a failure, while the user waits for other scenarios.
-func searchTime(failed results.Run) time.Duration {
+func (p *policy) searchTime(failed results.Run) time.Duration {
 	const (
 		reruns  = 20
 		minTime = 4 * time.Second
 		maxTime = 20 * time.Second
 	)
-	return min(max(reruns*failed.Wall, minTime), maxTime)
+	return min(max(reruns*failed.Wall, minTime), maxTime, p.stepTime())
+}
+
+// stepTime limits each step in the analysis of a failure to the time that it took to find.
+func (p *policy) stepTime() time.Duration {
+	const minTime = 2 * time.Second
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(minTime, p.untilNewCause)
 }
 
 // addToBudget adds to the time that scenarios may spend, and returns all of it.

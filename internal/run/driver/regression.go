@@ -127,10 +127,7 @@ func (s *task) repeatRegression(ctx context.Context, seed uint64) (run, error) {
 		}
 		return r, err
 	}
-	for r, err := range s.inProcesses(ctx, seed, seed+1, 1) {
-		return r, err
-	}
-	return run{}, context.Cause(ctx)
+	return s.runAlone(ctx, seed)
 }
 
 // relocateTasks returns saved tasks for the test in which the last one has this ID. That test may have been renamed.

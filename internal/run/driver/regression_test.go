@@ -27,6 +27,7 @@ func driveRegression(t *testing.T, failure *outcome.Failure) (_ *results.Results
 	s.plan.Dir = sync.OnceValue(t.TempDir)
 	s.plan.Origin = f.Origin
 	s.Scenario.Seed = &f.Seed
+	s.turns = &turns{pool: new(pool)}
 	s.asRegression(&saved.Regression{Name: "regression-old", Suite: s.Suite, Failure: f, Variations: 1})
 	require.NoError(t, s.run(t.Context(), f.Seed, 1))
 

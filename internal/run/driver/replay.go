@@ -78,7 +78,7 @@ func (s *task) rerun(ctx context.Context, failed run, shrinks bool) (found worke
 		w.job.Shrink = shrinks
 	}
 	if !s.plan.IsSingleScenario {
-		w.job.SearchTime = searchTime(failed.Run)
+		w.job.SearchTime = s.policy.searchTime(failed.Run)
 	}
 	exit, err := s.runWorker(ctx, w, func(a worker.Answer) error {
 		if s.isRun(a, failed.Seed) {

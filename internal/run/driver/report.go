@@ -32,6 +32,7 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 	r.ReplayDir = ""
 	r.CanDebug = false
 	r.Divergence = ""
+	r.Analyze = ""
 	r.AlreadyViolated = s.alreadyViolated
 	r.IsOnlySeed = s.Scenario.Seed != nil
 	r.IsRegression = s.regression != nil
@@ -66,6 +67,9 @@ func (s *task) report(ctx context.Context, r run, quota worker.Quota, isNew bool
 // fullReport writes the files of a failed run. It returns a text that describes the failure, and says whether it
 // replays, where its files are, and which smaller scenario fails in the same way.
 func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
+	s.turns.resize(-1) // The analysis takes the place of a worker.
+	defer s.turns.resize(1)
+	alone := r.Replay
 	shown := s.alone(r.Answer)
 	replayed := ""
 	if s.claimReplay(*r) {
@@ -82,11 +86,16 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	if shown.Shrunk != nil {
 		text += "\n  shrunk:    " + s.reportShrunk(ctx, shown.Shrunk, filepath.Dir(r.Report))
 	}
+	isCutShort := shown.Shrunk != nil && !s.plan.IsSingleScenario && shown.Shrunk.Took > s.policy.stepTime()
 	switch isInSummary := shrinks || replayed != ""; {
 	case s.isSavedFailure(r.Run):
 		s.inheritCounts(r.Run)
 	case isInSummary && !s.plan.FailFast && !(s.Scenario.IsForeign && s.plan.Seeds > saved.MinVariations):
-		s.measureBriefly(ctx, r.Run, filepath.Dir(r.Report))
+		isCutShort = s.measureBriefly(ctx, r.Run, filepath.Dir(r.Report)) || isCutShort
+	}
+	if isCutShort && s.regression == nil {
+		r.Analyze = alone
+		text += "\n  more:      " + alone
 	}
 	return text
 }
@@ -201,7 +210,9 @@ func (s *task) reportShrunk(ctx context.Context, smaller *worker.Shrunk, wholeDi
 	if err != nil {
 		return text + fmt.Sprintf("\n  artifacts: could not be written: %v", err)
 	}
-	shrunk.measureBriefly(ctx, r.Run, dir)
+	if !s.plan.FailFast {
+		shrunk.measureBriefly(ctx, r.Run, dir)
+	}
 	return text
 }
 

@@ -221,6 +221,10 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 	defer func() { o.Doubts = audit.result() }()
 
 	s.passesNeeded = passes
+	if limit == 0 && f.Before.Latest > 0 {
+		const margin = time.Second // for an edit that shifts the timing
+		s.horizon = f.Before.Latest + margin
+	}
 	var failed *run
 	began := time.Now()
 	for r, err := range s.variations(ctx, f.Seed, 1, last) {
@@ -245,6 +249,7 @@ func (s *task) confirm(ctx context.Context, f *saved.Failure, o *saved.Outcome, 
 		}
 	}
 	s.passesNeeded = 0
+	s.horizon = 0
 
 	if failed == nil {
 		return nil

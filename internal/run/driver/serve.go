@@ -33,15 +33,16 @@ func (s *task) serve(ctx context.Context, seed uint64) error {
 		}
 
 		s.exits.Store(0) // Every run that exits gets a trace, not only the first.
-		for r, err := range s.inProcesses(ctx, seed, seed+1, 1) {
-			if err != nil {
-				return err
-			}
-			if r.Details == nil {
-				return errNoDetails
-			}
-			r.Replay = s.command(r.ids, seed, seed)
-			_ = runFileOf(r.Answer).Write(conn) // after an error, the next read fails
+		r, err := s.runAlone(ctx, seed)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil:
+			return err
+		case r.Details == nil:
+			return errNoDetails
 		}
+		r.Replay = s.command(r.ids, seed, seed)
+		_ = runFileOf(r.Answer).Write(conn) // after an error, the next read fails
 	}
 }

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -31,9 +32,11 @@ type task struct {
 	logDir  string         // see [worker.Job.LogDir]
 	began   time.Time
 	budget  time.Duration // the real time for all seeds, or 0 if their number is given
-	exits   atomic.Int64  // the number of seeds that ended their process
+	turns   *turns        // nil for a task that is not in the queue
+	exits   *atomic.Int64 // the number of seeds that ended their process
 
 	alreadyViolated []outcome.Property // see [results.Run.AlreadyViolated]
+	horizon         time.Duration      // see [worker.Job.Horizon]
 	passesNeeded    int                // see [results.Activity.PassesNeeded]
 }
 
@@ -48,9 +51,18 @@ func (d *Driver) newTask(t Task) *task {
 		reporter: t.Reporter,
 		options:  d.plan.Ignoring(violated...),
 		began:    time.Now(),
+		exits:    new(atomic.Int64),
 
 		alreadyViolated: violated,
 	}
+}
+
+// withoutBrokenRules returns a copy of the task that ignores the invariants that enough scenarios have broken by now.
+func (s *task) withoutBrokenRules() *task {
+	c := *s
+	c.alreadyViolated = s.policy.brokenRules()
+	c.options = s.plan.Ignoring(c.alreadyViolated...)
+	return &c
 }
 
 // A run is the answer of a worker. It also says what ran before it in the same process, because package variables of
@@ -59,16 +71,16 @@ type run struct {
 	worker.Answer
 	ids   []string // the tasks that the process has run, ending with this one
 	first uint64   // the first seed that the process ran for this task
+	by    *task    // has the options of the run, if it is from a [part]
 }
 
 // A tally is what the runs of a task have shown so far.
 type tally struct {
-	ran           uint64                 // the number of runs
-	repeats       int                    // the number of latest runs in a row that failed for causes seen before
-	hasFailedFast bool                   // the latest run failed, and the plan has FailFast
-	quota         worker.Quota           // limits the full reports
-	foreign       []results.Run          // all runs, if the scenario [scenario.Scenario.IsForeign]
-	unseen        []raftiface.KnownIssue // the known issues that name this scenario, but have not shown yet
+	ran     uint64                 // the number of runs
+	repeats int                    // the number of latest runs in a row that failed for causes seen before
+	quota   worker.Quota           // limits the full reports
+	foreign []results.Run          // all runs, if the scenario [scenario.Scenario.IsForeign]
+	unseen  []raftiface.KnownIssue // the known issues that name this scenario, but have not shown yet
 }
 
 // run runs the seeds and reports their runs. If it returns an error, the batch stays unfinished in the results.
@@ -82,10 +94,8 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 	t := s.runSeeds(ctx, first, seeds)
 	s.closeLogDir(ctx)
 	s.measureBySeeds(t.foreign)
-	if !t.hasFailedFast {
-		if err := s.accountForMissingSeeds(ctx, t, seeds); err != nil {
-			return err
-		}
+	if err := s.accountForMissingSeeds(ctx, t, seeds); err != nil {
+		return err
 	}
 
 	for _, k := range t.unseen {
@@ -95,13 +105,20 @@ func (s *task) run(ctx context.Context, first, seeds uint64) error {
 	return nil
 }
 
+// untilStopped returns a context that also ends when the failures of any scenario make further runs useless.
+func (d *Driver) untilStopped(ctx context.Context) (context.Context, context.CancelFunc) {
+	running, cancel := context.WithCancel(ctx)
+	unregister := context.AfterFunc(d.policy.stopped, cancel)
+	return running, func() {
+		unregister()
+		cancel()
+	}
+}
+
 // runSeeds runs and reports seeds until all have run, or until further ones would show nothing new.
 func (s *task) runSeeds(ctx context.Context, first, seeds uint64) *tally {
-	// The failures of a scenario that runs in parallel may stop this one too.
-	running, cancel := context.WithCancel(ctx)
+	running, cancel := s.untilStopped(ctx)
 	defer cancel()
-	unregister := context.AfterFunc(s.policy.stopped, cancel)
-	defer unregister()
 
 	t := &tally{quota: worker.Quota{}, unseen: s.expectedIssues(first, seeds)}
 	for r, err := range s.runs(running, first, seeds) {
@@ -112,11 +129,15 @@ func (s *task) runSeeds(ctx context.Context, first, seeds uint64) *tally {
 		r.Test = s.test
 		r.Excuse = s.ReasonToIgnore(r.Failure, r.Seed)
 		isNewCause := s.count(t, r.Run)
-		reported := s.report(ctx, r, t.quota, isNewCause)
+		reporting := s
+		if s.regression == nil {
+			reporting = cmp.Or(r.by, s)
+		}
+		reported := reporting.report(ctx, r, t.quota, isNewCause)
 		if s.Scenario.IsForeign {
 			t.foreign = append(t.foreign, reported)
 		}
-		if t.hasFailedFast || t.repeats == sameFailures || s.policy.stopped.Err() != nil {
+		if t.repeats == sameFailures || s.policy.stopped.Err() != nil {
 			break
 		}
 	}
@@ -126,7 +147,9 @@ func (s *task) runSeeds(ctx context.Context, first, seeds uint64) *tally {
 // count adds a run to the tally and to the policy, and reports whether it failed for a new cause.
 func (s *task) count(t *tally, r results.Run) (isNewCause bool) {
 	t.ran++
-	t.hasFailedFast = r.Failed() && s.plan.FailFast
+	if r.Failed() && s.plan.FailFast {
+		s.policy.stop(errFailFast)
+	}
 	if r.Failure != nil {
 		isSeen := func(k raftiface.KnownIssue) bool { return r.Failure.IsKnown(k, s.Name(), r.Seed) }
 		t.unseen = slices.DeleteFunc(t.unseen, isSeen)
@@ -136,7 +159,12 @@ func (s *task) count(t *tally, r results.Run) (isNewCause bool) {
 	}
 
 	isNewCause = s.policy.add(r)
-	if r.Failed() && !isNewCause && !s.policy.runsAll {
+	if r.IsViolation() && s.regression == nil {
+		s.policy.firstViolation.Do(func() { saved.SetLastFailure(s.plan.Origin, s.test, r.Seed) })
+	}
+	hasParts := s.workers.InProcess == nil
+	isIgnoredSoon := r.Failed() && hasParts && slices.Contains(s.policy.brokenRules(), r.Failure.Property)
+	if r.Failed() && !isNewCause && !s.policy.runsAll && !isIgnoredSoon {
 		t.repeats++
 	} else {
 		t.repeats = 0
@@ -197,8 +225,8 @@ func (s *task) runs(ctx context.Context, first, seeds uint64) iter.Seq2[run, err
 	if seeds == untilOutOfTime {
 		seeds = math.MaxUint64 - first
 	}
-	if n := s.plan.processesFor(seeds); n > 1 || s.workers.InProcess == nil {
-		return s.inProcesses(ctx, first, first+seeds, n)
+	if s.workers.InProcess == nil {
+		return s.inProcesses(ctx, first, first+seeds)
 	}
 	return func(yield func(run, error) bool) {
 		ids := slices.Concat(s.ranInProcess, []string{s.id}) // a copy, because earlier runs keep theirs

@@ -37,6 +37,7 @@ func (s *task) variations(ctx context.Context, seed uint64, first, last int) ite
 		for next <= last {
 			job := worker.Job{Scenario: s.Name(), First: seed, Seeds: 1, Options: s.options, LastVariation: last}
 			job.Variation = next
+			job.Horizon = s.horizon
 			if s.Scenario.IsForeign {
 				job.LastVariation = next
 			}
@@ -64,6 +65,9 @@ func (s *task) variations(ctx context.Context, seed uint64, first, last int) ite
 func countVariation(counts *saved.Counts, f *saved.Failure, r results.Run, isSame bool) {
 	switch {
 	case isSame:
+		if counts.Failed == 0 || counts.Latest > 0 { // Otherwise the times of earlier ones are not known.
+			counts.Latest = max(counts.Latest, r.Failure.At)
+		}
 		counts.Failed++
 	case r.IsViolation():
 		counts.Other++
@@ -111,23 +115,31 @@ func (s *task) measure(
 	return counts, nil
 }
 
-// measureBriefly stores the failure rate of a run in its directory, while the user waits for other scenarios.
-func (s *task) measureBriefly(ctx context.Context, failed results.Run, dir string) {
+// measureBriefly stores the failure rate of a run in its directory, while the user waits for other scenarios. It
+// reports whether the time was too short to confirm a fix, and a single scenario would get more.
+func (s *task) measureBriefly(ctx context.Context, failed results.Run, dir string) (isCutShort bool) {
 	const (
 		runs    = 30
 		minTime = 2 * time.Second
 		maxTime = 15 * time.Second
 	)
 	if !failed.IsViolation() || failed.Failure.Property == outcome.ResourceLimit || s.plan.isWhatIf() {
-		return
+		return false
 	}
 	// No error affects the test's verdict. A replay tells the user if the counts are too low.
 	f, err := saved.Read(dir)
 	if err != nil {
-		return
+		return false
 	}
-	f.Before, _ = s.measure(ctx, f, failed, saved.Counts{}, min(max(runs*failed.Wall, minTime), maxTime))
+	full := min(max(runs*failed.Wall, minTime), maxTime)
+	limit := full
+	if !s.plan.IsSingleScenario && s.plan.Request == nil {
+		limit = min(full, s.policy.stepTime())
+	}
+	f.Before, _ = s.measure(ctx, f, failed, saved.Counts{}, limit)
 	_ = f.Write(dir)
+	_, canConfirm := f.Before.PassesToConfirm()
+	return limit < full && !canConfirm
 }
 
 // measureBySeeds stores the failure rate of each saved run among the other seeds of a foreign test, if these are more

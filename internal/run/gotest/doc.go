@@ -4,9 +4,9 @@
 // scenarios to package driver, and reports the results to package testing (session.go). If the driver needs another
 // process, that is the same binary with -test.run for the same subtest. There the subtest calls package worker.
 //
-// With few seeds, with -raft.procs=1, and when go test writes a performance profile, all seeds run in the
-// process of the test. Then a panic in a goroutine of the implementation ends the test binary. With -raft.isolate each
-// scenario runs in its own process, which costs a few milliseconds.
+// With fewer than four runs, with -raft.procs=1, and when go test writes a performance profile, all seeds run in the
+// process of the test, unless -raft.isolate is set. Then a panic in a goroutine of the implementation ends the test
+// binary. Otherwise the scenarios run ahead of their subtests (queue.go).
 //
 // The flags (flags.go) belong to the test binary, so they follow the package:
 //

@@ -41,8 +41,11 @@ func (e ExpectedFailure) Find(t *testing.T, build func() scenario.System) {
 	if IsClientProcess() || worker.Assigned() != nil {
 		return
 	}
-	isSelected := len(selectScenarios(t, e.Suite.Name, []scenario.Scenario{sc})) > 0
-	if !isSelected || flags.each > 0 || flags.Schedule != "" {
+	selected, err := selectScenarios(e.Suite.Name, []scenario.Scenario{sc})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(selected) == 0 || flags.each > 0 || flags.Schedule != "" {
 		t.Logf("not searching for a failure of %s, because the flags ask for other runs", e.Scenario)
 		return
 	}

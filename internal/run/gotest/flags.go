@@ -47,8 +47,8 @@ func defineFlags(set *flag.FlagSet) *flagValues {
 		"directory for runs.jsonl and the reports of failing runs (default: reports go to a new temporary directory)")
 	set.BoolVar(&f.isolate, FlagPrefix+"isolate", false,
 		"run each scenario in a process of its own, so that a panic or an exit fails that scenario only")
-	set.IntVar(&f.procs, FlagPrefix+"procs", 0, "number of processes that share a scenario's seeds; "+
-		"1 runs them all in this process (default: one per CPU, if there are at least four seeds)")
+	set.IntVar(&f.procs, FlagPrefix+"procs", 0, "number of worker processes; 1 runs everything in this process "+
+		"(default: one per CPU, if there are at least four runs)")
 	return f
 }
 
@@ -81,7 +81,7 @@ func (f *flagValues) plan() (driver.Plan, error) {
 		Each:      f.each,
 		Options:   f.Options,
 		Socket:    os.Getenv(driver.ServeVar),
-		Processes: f.procs,
+		Processes: f.processes(),
 		FailFast:  isOn("test.failfast"), // package testing only stops between tests, and not between seeds
 	}
 	if isSet(func(name string) bool { return name == FlagPrefix+"seed" || name == FlagPrefix+"seeds" }) {
@@ -89,13 +89,18 @@ func (f *flagValues) plan() (driver.Plan, error) {
 		plan.IsSingleScenario = f.seeds > 0
 	}
 	plan.IsSeedGiven = isSet(func(name string) bool { return name == FlagPrefix+"seed" })
-	if f.procs <= 0 && isProfiled() {
-		plan.Processes = 1
-	}
 	if !bubble.IsExact() {
 		plan.DeterminismAdvice = "to make runs reproducible: " + exactPrefix() + "go test " + testedPackage()
 	}
 	return plan, f.Validate(FlagPrefix)
+}
+
+// processes returns [driver.Plan.Processes].
+func (f *flagValues) processes() int {
+	if f.procs <= 0 && isProfiled() {
+		return 1
+	}
+	return f.procs
 }
 
 // maySelectNothing reports whether the flags can be the reason that a test ran no scenario. That is not a failure in

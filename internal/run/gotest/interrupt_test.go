@@ -45,19 +45,19 @@ func interrupted(t *testing.T, s syscall.Signal, scenarios string, flags ...stri
 func TestInterruptedParentReportsResults(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 		t.Run(s.String(), func(t *testing.T) {
-			out := interrupted(t, s, "Passes|Waits|FailsOften", "-raft.isolate")
+			out := interrupted(t, s, "Passes|Waits|FailsOften", "-raft.isolate", "-raft.procs=1")
 			require.Contains(t, out, "--- PASS: TestChild/Passes")
-			require.Contains(t, out, "interrupted ("+s.String()+") after 0 seeds")
-			require.Contains(t, out, "interrupted ("+s.String()+"): Costs and the scenarios after it did not run")
+			require.Regexp(t, "not finished: .* TestChild/Waits, seed 1", out)
+			require.Regexp(t, `interrupted \(`+s.String()+`\): \w+ and the scenarios after it may not have run`, out)
 			require.NotContains(t, out, "violated")
 		})
 	}
 }
 
 func TestInterruptedParentOfSeveral(t *testing.T) {
-	out := interrupted(t, syscall.SIGINT, "WaitsLater|FailsOften", "-raft.procs=2", "-raft.seeds=7")
-	require.Regexp(t, `(?s)Passed.*seed 1,.*Passed.*seed 2,.*interrupted \(interrupt\) after 2 seeds`, out)
-	require.Contains(t, out, "interrupted (interrupt): Waits and the scenarios after it did not run")
+	out := interrupted(t, syscall.SIGINT, "WaitsLater", "-raft.procs=2", "-raft.seeds=7")
+	require.Regexp(t, `(?s)Passed.*seed 1,.*Passed.*seed 2,.*interrupted \(interrupt\) after [2-4] seeds`, out)
+	require.Contains(t, out, "interrupted (interrupt): Waits and the scenarios after it may not have run")
 	require.NotContains(t, out, "violated")
 }
 

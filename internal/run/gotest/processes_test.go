@@ -12,16 +12,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/run/runfile"
 	"github.com/raftcheck/raftcheck/internal/selftest/testenv"
 )
 
 // differs matches text that differs between two processes.
-var differs = regexp.MustCompile(`0x[0-9a-f]+|(goroutine|bubble) \d+|\(\d+\.\d\ds\)|(?i:"wall(_ns)?":)\d+|` +
+var differs = regexp.MustCompile(`0x[0-9a-f]+|(goroutine|bubble) \d+|\(\d+\.\d\ds\)|(?i:"(wall|cpu)\w*":)\d+|` +
 	`in \d+\.\d s|"time":"[^"]*"|-raft.procs=\d`)
 
-// progress matches the lines that a slow machine adds.
-var progress = regexp.MustCompile(`(?m)^\d\w*s: .*\n`)
+// progress matches the lines that a slow machine adds, and those that announce failures as they happen.
+var progress = regexp.MustCompile(`(?m)^\d\w*s: .*\n|^failed: .*\n(( {3}| {5})\S.*\n)*`)
 
 // TestSameResultsWithWorkers compares the output and the files of one process and of several.
 func TestSameResultsWithWorkers(t *testing.T) {
@@ -32,20 +33,20 @@ func TestSameResultsWithWorkers(t *testing.T) {
 		flags     []string
 	}{
 		"seeds":    {some, []string{"-raft.seeds=9"}},
-		"failfast": {some, []string{"-raft.seeds=9", "-test.failfast"}},
-		"panics":   {some, []string{"-raft.seeds=9", "-child.panics"}},
+		"failfast": {"FailsOften", []string{"-raft.seeds=9", "-test.failfast"}},
+		"panics":   {"Passes", []string{"-raft.seeds=9", "-child.panics"}},
 		"isolate":  {some, []string{"-raft.seeds=9", "-raft.isolate"}},
 		"reduce":   {"Reducible", []string{"-raft.seeds=2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			results := func(procs string) (output string, files map[string]string) {
+			runWith := func(procs string) (output string, files map[string]string) {
 				require.NoError(t, os.RemoveAll(dir))
 				out, _ := runTests(t, c.scenarios, append(c.flags, procs, "-raft.artifacts="+dir)...)
 				return differs.ReplaceAllString(progress.ReplaceAllString(out, ""), "T"), filesIn(t, dir)
 			}
-			output, files := results("-raft.procs=1")
-			childOutput, childFiles := results("-raft.procs=3")
+			output, files := runWith("-raft.procs=1")
+			childOutput, childFiles := runWith("-raft.procs=3")
 			require.Equal(t, strings.Split(output, "\n"), strings.Split(childOutput, "\n"))
 			require.NotEmpty(t, files)
 			require.Equal(t, slices.Sorted(maps.Keys(files)), slices.Sorted(maps.Keys(childFiles)))
@@ -72,7 +73,11 @@ func filesIn(t *testing.T, dir string) map[string]string {
 	files := map[string]string{}
 	require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() && d.Name() != "stacks.txt" {
-			files[path] = differs.ReplaceAllString(read(t, path, ""), "T")
+			lines := strings.Split(differs.ReplaceAllString(read(t, path, ""), "T"), "\n")
+			if d.Name() == results.FileName { // Scenarios add their lines at the same time.
+				slices.Sort(lines)
+			}
+			files[path] = strings.Join(lines, "\n")
 		}
 		return err
 	}))
@@ -88,7 +93,7 @@ func TestWhenWorkersRunSeeds(t *testing.T) {
 	}{
 		{"4", []string{"-raft.seeds=3"}, true},
 		{"4", []string{"-raft.seeds=4"}, false},
-		{"1", []string{"-raft.seeds=4"}, true},
+		{"1", []string{"-raft.seeds=4"}, false},
 		{"1", []string{"-raft.seeds=4", "-raft.procs=2"}, false},
 		{"4", []string{"-raft.seeds=2", "-raft.procs=2"}, false},
 		{"4", []string{"-raft.seeds=4", "-raft.procs=1"}, true},

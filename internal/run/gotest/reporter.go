@@ -2,6 +2,7 @@ package gotest
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/base/terminal"
@@ -11,8 +12,12 @@ import (
 
 // A reporter is the [driver.Reporter] for the subtest of a scenario.
 type reporter struct {
-	t       *testing.T
 	session *driverSession
+	done    chan error // gets the result of a task in the queue
+
+	mu     sync.Mutex // guards the fields below until the task has ended
+	t      *testing.T // nil until the subtest has begun
+	unseen []message  // before that
 
 	skipped      string // why no seed runs
 	ran          int    // the number of seeds that have run
@@ -20,13 +25,44 @@ type reporter struct {
 	inconclusive int    // the number of seeds without a verdict
 }
 
+// A message has the arguments of Report.
+type message struct {
+	line results.Line
+	text string
+}
+
+func newReporter(s *driverSession) *reporter { return &reporter{session: s, done: make(chan error, 1)} }
+
+func (r *reporter) finish(err error) { r.done <- err }
+
 func (*reporter) Command(r driver.Replay) string { return replayCommand(r) }
 
 func (r *reporter) Report(line results.Line, text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.t == nil {
+		r.unseen = append(r.unseen, message{line: line, text: text})
+	} else {
+		r.show(line, text)
+	}
+	r.session.record(line)
+}
+
+// showIn shows the earlier and the later results in a subtest.
+func (r *reporter) showIn(t *testing.T) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.t = t
+	for _, m := range r.unseen {
+		r.show(m.line, m.text)
+	}
+	r.unseen = nil
+}
+
+func (r *reporter) show(line results.Line, text string) {
 	switch {
 	case line.Problem != nil:
-		r.session.reportProblem(r.t, *line.Problem)
-		return
+		failWith(r.t, *line.Problem)
 	case line.Skipped != nil:
 		r.skipped = line.Skipped.Reason
 	case line.Omitted != nil && line.Omitted.Whole:
@@ -34,7 +70,6 @@ func (r *reporter) Report(line results.Line, text string) {
 	case line.Run != nil:
 		r.reportRun(*line.Run, terminal.Printable(text))
 	}
-	r.session.record(r.t, line)
 }
 
 // reportRun describes a run only with -v. Otherwise the causes at the end are the whole output.

@@ -46,9 +46,9 @@ func (test Test) hash(id, scenario string) map[string]string {
 
 // A session runs the suites of a test, one after the other.
 type session interface {
-	// RunRegressions runs the package's regressions for the suites, as subtests of t. parentOf returns the name of
-	// the test whose subtests are the scenarios of a suite.
-	RunRegressions(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string)
+	// Start starts the runs of the suites, and has the package's regressions for them as subtests of t. parentOf
+	// returns the name of the test whose subtests are the scenarios of a suite.
+	Start(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string)
 	// Run runs a suite. Each scenario is a subtest of t, which runs the seeds that the flags select.
 	Run(t *testing.T, suite scenario.Suite)
 	// End prints what the suites have checked, and fails t unless the verdict is a pass.
@@ -75,7 +75,7 @@ func (test Test) RunSuites(t *testing.T, suites ...scenario.Suite) {
 	t.Helper()
 	s := test.begin(t, suites...)
 	defer s.End(t)
-	s.RunRegressions(t, suites, func(suite string) string { return t.Name() + "/" + suite })
+	s.Start(t, suites, func(suite string) string { return t.Name() + "/" + suite })
 	for _, suite := range suites {
 		t.Run(suite.Name, func(t *testing.T) { s.Run(t, suite) })
 	}
@@ -86,7 +86,7 @@ func (test Test) Run(t *testing.T, suite scenario.Suite) {
 	t.Helper()
 	s := test.begin(t, suite)
 	defer s.End(t)
-	s.RunRegressions(t, []scenario.Suite{suite}, func(string) string { return t.Name() })
+	s.Start(t, []scenario.Suite{suite}, func(string) string { return t.Name() })
 	s.Run(t, suite)
 }
 
@@ -145,8 +145,8 @@ func (w workerSession) Run(t *testing.T, suite scenario.Suite) {
 	}
 }
 
-// RunRegressions does nothing, because a worker runs a regression as the scenario that it came from.
-func (workerSession) RunRegressions(*testing.T, []scenario.Suite, func(string) string) {}
+// Start does nothing, because a worker runs a regression as the scenario that it came from.
+func (workerSession) Start(*testing.T, []scenario.Suite, func(string) string) {}
 
 func (workerSession) End(*testing.T) {}
 
@@ -156,7 +156,7 @@ func IsClientProcess() bool { return os.Getenv(protocol.Variable) != "" }
 // idleSession is the session of the client process, which skips every suite on its way to the program that it serves.
 type idleSession struct{}
 
-func (idleSession) RunRegressions(*testing.T, []scenario.Suite, func(string) string) {}
+func (idleSession) Start(*testing.T, []scenario.Suite, func(string) string) {}
 
 func (idleSession) Run(*testing.T, scenario.Suite) {}
 func (idleSession) End(*testing.T)                 {}

@@ -341,8 +341,31 @@ func TestFailFast(t *testing.T) {
 	}
 }
 
+func TestFailFastStopsTheOtherScenarios(t *testing.T) {
+	out, passed := runTests(t, "(Passes|FailsOften)", "-raft.seeds=1000", "-test.failfast", "-raft.procs=2",
+		"-raft.artifacts="+t.TempDir())
+	require.False(t, passed)
+	require.Regexp(t, `Left out, because -failfast stops at the first failure: .*child/Passes`, out)
+}
+
+// A scenario that runs ahead of its subtest must be one that go test selects.
+func TestQueueHasTheSelectedScenarios(t *testing.T) {
+	for _, selection := range [][]string{
+		{"-test.run=Nothing|TestChild/^(Known)?Pass[e/]s$"},
+		{"-test.run=TestChild/^(Passes|KnownPasses|Fails)$", "-test.skip=Child/^Fails|TestChild/Passes/deeper"},
+	} {
+		dir := t.TempDir()
+		out, passed := runTests(t, "", append(selection, "-raft.isolate", "-raft.artifacts="+dir)...)
+		require.True(t, passed)
+		r, err := results.Read(dir)
+		require.NoError(t, err)
+		require.Len(t, r.Runs, 2)
+		require.Equal(t, 2, strings.Count(out, "--- PASS: TestChild/"))
+	}
+}
+
 func TestEarlyStop(t *testing.T) {
-	out, passed := runTests(t, "", "-child.panics", "-raft.seeds=2", "-raft.artifacts="+t.TempDir())
+	out, passed := runTests(t, "", "-child.panics", "-raft.seeds=2", "-raft.procs=1", "-raft.artifacts="+t.TempDir())
 	require.False(t, passed)
 	require.Equal(t, 3, strings.Count(out, "FAILED --"))
 	require.Regexp(t, `Left out, because the first 3 runs all failed in the same way: `+

@@ -14,11 +14,9 @@ import (
 	"testing"
 
 	"github.com/raftcheck/raftcheck/internal/base/terminal"
-	"github.com/raftcheck/raftcheck/internal/run/cli"
 	"github.com/raftcheck/raftcheck/internal/run/driver"
 	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/run/saved"
-	"github.com/raftcheck/raftcheck/internal/run/worker"
 	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/scenario/schedule"
 )
@@ -33,21 +31,25 @@ const GateVar = "RAFTCHECK_GATE"
 
 // driverSession is the session of the process that go test has started.
 type driverSession struct {
+	t            *testing.T // of the whole session
 	test         Test
 	driver       *driver.Driver
-	artifacts    string         // the directory for runs.jsonl, "" for none
-	lines        []results.Line // the results so far
-	written      int            // how many of them are in runs.jsonl
+	queue        queue
 	progress     results.Progress
 	stopProgress func()
 	// hasRunSchedule means that the scenario for -raft.schedule has started, or was refused.
 	hasRunSchedule bool
+
+	mu        sync.Mutex     // guards the fields below while tasks run
+	artifacts string         // the directory for runs.jsonl, "" for none
+	lines     []results.Line // the results so far
+	written   int            // how many of them are in runs.jsonl
 }
 
 // newDriverSession starts the session of a test. It ends t if the flags or the test are invalid.
 func newDriverSession(t *testing.T, test Test, suites []scenario.Suite) *driverSession {
 	t.Helper()
-	s := &driverSession{test: test, artifacts: flags.artifacts}
+	s := &driverSession{t: t, test: test, artifacts: flags.artifacts}
 	if s.artifacts == "" && isOn("test.artifacts") {
 		s.artifacts = t.ArtifactDir()
 	}
@@ -90,6 +92,8 @@ func (s *driverSession) newDriver(suites []scenario.Suite) (*driver.Driver, erro
 // dirForReports returns the directory for artifacts as an absolute path. Without one, it creates a temporary directory,
 // which also gets runs.jsonl.
 func (s *driverSession) dirForReports() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if dir, err := filepath.Abs(s.artifacts); s.artifacts != "" && err == nil {
 		return dir
 	}
@@ -104,23 +108,18 @@ func (s *driverSession) dirForReports() string {
 // nameOf returns the name of a test in the results.
 func nameOf(t *testing.T) string { return testedPackage() + " " + t.Name() }
 
-// Run implements [session]. The cheapest scenarios run first.
+// Run implements [session].
 func (s *driverSession) Run(t *testing.T, suite scenario.Suite) {
 	t.Helper()
 	// A process that ends between two scenarios leaves this batch unfinished.
 	batch := &results.Batch{Name: nameOf(t), First: flags.seed}
-	s.record(t, results.Line{Started: batch})
+	s.record(results.Line{Started: batch})
 
-	scenarios, err := suite.All(flags.Schedule)
-	if err := errors.Join(err, suite.Validate()); err != nil {
+	scenarios, err := selectedIn(suite)
+	if err != nil {
 		s.hasRunSchedule = true // The error says why it cannot run.
 		t.Fatal(err)
 	}
-	if flags.Schedule != "" {
-		isOther := func(sc scenario.Scenario) bool { return sc.Name != schedule.FileScenario }
-		scenarios = slices.DeleteFunc(slices.Clone(scenarios), isOther)
-	}
-	scenarios = selectScenarios(t, suite.Name, scenarios)
 
 	impl := s.test.System.Describe()
 	if missing := suite.MissingFeatures(impl.Features); s.test.Required && missing != nil {
@@ -128,26 +127,36 @@ func (s *driverSession) Run(t *testing.T, suite scenario.Suite) {
 			suite.Name, impl.Name, strings.Join(missing, ", "))
 	}
 
-	for _, sc := range slices.SortedStableFunc(slices.Values(scenarios), driver.CompareCost) {
+	for _, sc := range scenarios {
 		if interruptContext.Err() != nil {
 			s.reportProblem(t, results.Problem{Where: suite.Name, Text: fmt.Sprintf(
-				"interrupted (%v): %s and the scenarios after it did not run",
+				"interrupted (%v): %s and the scenarios after it may not have run",
 				context.Cause(interruptContext), sc.Name)})
 			break
 		}
 		t.Run(sc.Name, func(t *testing.T) { s.runTask(t, driver.Task{Suite: suite.Name, Scenario: sc, ID: t.Name()}) })
 	}
-	s.record(t, results.Line{Finished: batch})
+	s.record(results.Line{Finished: batch})
 }
 
 // claimedRegressions has the full subtest name of each regression whose scenario a session has.
 var claimedRegressions sync.Map
 
-// RunRegressions implements [session].
-func (s *driverSession) RunRegressions(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string) {
+// Start implements [session].
+func (s *driverSession) Start(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string) {
+	t.Helper()
+	regressions := s.regressions(t, suites, parentOf)
+	s.enqueue(slices.Concat(regressions, subtestsOf(suites, parentOf)))
+	for _, r := range regressions {
+		t.Run(r.task.Regression.Name, func(t *testing.T) { s.runTask(t, r.task) })
+	}
+}
+
+// regressions returns those of the package that -raft.run selects.
+func (s *driverSession) regressions(t *testing.T, suites []scenario.Suite, parentOf func(string) string) []subtest {
 	t.Helper()
 	if flags.Schedule != "" || flags.Change != "" || flags.each > 0 {
-		return
+		return nil
 	}
 	regressions, missing, err := saved.Regressions(packageDir, suites)
 	if err != nil {
@@ -162,52 +171,29 @@ func (s *driverSession) RunRegressions(t *testing.T, suites []scenario.Suite, pa
 		}
 	})
 
+	var all []subtest
 	for _, r := range regressions {
 		claimedRegressions.Store(t.Name()+"/"+r.Name, true)
-		if len(selectScenarios(t, r.Suite, []scenario.Scenario{{Name: r.Name}})) == 0 {
-			continue
+		selected, err := selectScenarios(r.Suite, []scenario.Scenario{{Name: r.Name}})
+		if err != nil {
+			t.Fatal(err)
 		}
-		id := parentOf(r.Suite) + "/" + r.Scenario.Name
-		task := driver.Task{Suite: r.Suite, Scenario: r.Scenario, Regression: &r, ID: id}
-		t.Run(r.Name, func(t *testing.T) { s.runTask(t, task) })
+		if len(selected) > 0 {
+			id := parentOf(r.Suite) + "/" + r.Scenario.Name
+			task := driver.Task{Suite: r.Suite, Scenario: r.Scenario, Regression: &r, ID: id}
+			all = append(all, subtest{name: t.Name() + "/" + r.Name, task: task})
+		}
 	}
+	return all
 }
 
-// selectScenarios returns the scenarios of a suite that -raft.run selects.
-func selectScenarios(t *testing.T, suite string, all []scenario.Scenario) []scenario.Scenario {
-	pattern, err := cli.ParsePattern(flags.run)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var names []string
-	for _, sc := range all {
-		names = append(names, suite+"/"+sc.Name)
-	}
-	selected := pattern.Select(names)
-	return slices.DeleteFunc(slices.Clone(all), func(sc scenario.Scenario) bool {
-		return !slices.Contains(selected, suite+"/"+sc.Name)
-	})
-}
-
-// runTask is the subtest of a scenario or a regression. It gives the task its workers and its reporter.
+// runTask is the subtest of a scenario or a regression.
 func (s *driverSession) runTask(t *testing.T, task driver.Task) {
 	if task.Scenario.Name == schedule.FileScenario {
 		s.hasRunSchedule = true
 	}
 
-	r := &reporter{t: t, session: s}
-	task.Test = nameOf(t)
-	task.Reporter = r
-	task.Workers.Command = workerCommand
-	task.Workers.CoverDir = coverDir()
-	task.Workers.Observe = s.progress.Observe
-	if !flags.isolate {
-		here := worker.New(t, s.test.System, task.Suite, task.Scenario)
-		here.Observe = s.progress.Observe
-		task.Workers.InProcess = here.Run
-	}
-
-	err := s.driver.Run(interruptContext, task)
+	r, err := s.await(t, task)
 	switch {
 	case errors.Is(err, driver.ErrSeeds):
 		t.Fatal("-raft.change: want one seed, such as -raft.seed=1: ", err)
@@ -226,6 +212,7 @@ func (s *driverSession) runTask(t *testing.T, task driver.Task) {
 
 // End implements [session].
 func (s *driverSession) End(t *testing.T) {
+	s.queue.running.Wait()
 	s.stopProgress()
 	if flags.Schedule != "" && !s.hasRunSchedule {
 		s.reportProblem(t, results.Problem{Where: nameOf(t), Text: fmt.Sprintf("-raft.schedule: want a test that "+
@@ -236,7 +223,7 @@ func (s *driverSession) End(t *testing.T) {
 	isUndecoded := func(line results.Line) bool { return line.Run != nil && len(line.Run.Unreadable) > 0 }
 	if slices.ContainsFunc(s.lines, isUndecoded) { // Only a Go test has this option.
 		const advice = "Options.Translate lets raftcheck decode messages without changes to their types"
-		s.record(t, results.Line{Note: advice, Priority: results.Advisory})
+		s.record(results.Line{Note: advice, Priority: results.Advisory})
 	}
 
 	all := results.Of(s.lines...)
@@ -263,7 +250,7 @@ func (s *driverSession) failFor(t *testing.T, gaps []results.Problem) {
 	t.Fail()
 	for _, gap := range gaps {
 		problem := results.Problem{Where: nameOf(t), Text: gap.Where + ": " + gap.Text}
-		s.record(t, results.Line{Problem: &problem})
+		s.record(results.Line{Problem: &problem})
 	}
 }
 
@@ -287,14 +274,16 @@ func (s *driverSession) print(t *testing.T, all *results.Results) {
 }
 
 // record keeps a line for the summary, and adds it to runs.jsonl if there is one.
-func (s *driverSession) record(t *testing.T, line results.Line) {
+func (s *driverSession) record(line results.Line) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.lines = append(s.lines, line)
 	s.progress.Add(line)
 	if s.artifacts == "" {
 		return
 	}
 	if err := results.Append(s.artifacts, s.lines[s.written:]...); err != nil {
-		t.Errorf("-raft.artifacts: %v", err)
+		s.t.Errorf("-raft.artifacts: %v", err)
 	}
 	s.written = len(s.lines)
 }
@@ -302,7 +291,12 @@ func (s *driverSession) record(t *testing.T, line results.Line) {
 // reportProblem fails a test for a reason that is not the result of a run, and records it.
 func (s *driverSession) reportProblem(t *testing.T, p results.Problem) {
 	t.Helper()
+	failWith(t, p)
+	s.record(results.Line{Problem: &p})
+}
+
+func failWith(t *testing.T, p results.Problem) {
+	t.Helper()
 	t.Attr(ProblemAttr, p.Where)
 	t.Error(terminal.Printable(p.Text))
-	s.record(t, results.Line{Problem: &p})
 }

@@ -95,9 +95,9 @@ func (r *Results) excuseNotes() (notes []Note) {
 	for _, text := range slices.Sorted(maps.Keys(runs)) {
 		note := Note{Text: fmt.Sprintf("%s (%s)", text, plural(len(runs[text]), "run"))}
 		if first := runs[text][0]; first.Failure.Property.Class() == outcome.Performance {
-			what := first.Name() + ": " + strings.Join(first.Failure.What, "; ")
-			note.Text += ". In " + what
-			note.brief = "performance warning in " + what // The measured number comes last.
+			what := strings.Join(first.Failure.What, "; ")
+			note.Text += fmt.Sprintf(". In %s: %s", first.Name(), what)
+			note.brief = fmt.Sprintf("%s: %s (%s)", text, what, first.Name()) // A cut must leave the measured number.
 		}
 		if !slices.ContainsFunc(runs[text], Run.IsExcused) {
 			note.Priority = Advisory

@@ -153,6 +153,9 @@ func writeDetails(w io.Writer, g Group, maxFacts int) {
 		writeField(w, "report:", run.Report+describeShrunkReport(run.Report))
 	}
 	writeField(w, "replay:", run.Replay)
+	if run.Analyze != "" {
+		writeField(w, "more:", "to shrink it further and be able to confirm a fix, run this first: "+run.Analyze)
+	}
 	writeField(w, "again:", run.Divergence)
 	writeField(w, "excuse:", run.Declaration)
 	fmt.Fprintln(w)

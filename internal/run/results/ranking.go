@@ -8,11 +8,12 @@ import (
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 )
 
-// CompareSimplicity orders failed runs by how easy they are to understand. Runs with a report and an explanation come
-// first, then those that reruns have narrowed down most, and then those in which least happens.
+// CompareSimplicity orders failed runs by how easy they are to understand. Runs with a report come first, then scripted
+// ones, those with an explanation, those that reruns have narrowed down most, and those in which least happens.
 func CompareSimplicity(a, b Run) int {
 	return cmp.Or(
 		trueFirst(a.Report != "", b.Report != ""),
+		trueFirst(a.IsScripted(), b.IsScripted()),
 		trueFirst(a.isExplained(), b.isExplained()),
 		cmp.Compare(a.rerunOutcome(), b.rerunOutcome()),
 		trueFirst(!a.needsCrash(), !b.needsCrash()),
@@ -20,6 +21,9 @@ func CompareSimplicity(a, b Run) int {
 		cmp.Compare(a.Events, b.Events),
 	)
 }
+
+// IsScripted reports whether the scenario of a run stages one state, and so needs only one seed.
+func (r Run) IsScripted() bool { return r.DefaultSeeds <= 1 }
 
 // trueFirst is a comparison function that orders true before false.
 func trueFirst(a, b bool) int {

@@ -50,6 +50,8 @@ type Run struct {
 	ReplayDir string `json:"replay_dir,omitempty"`
 	// CanDebug means that Replay accepts the flag -debug.
 	CanDebug bool `json:"can_debug,omitempty"`
+	// Analyze is the command that finishes the analysis of a failure, if that was cut short.
+	Analyze string `json:"analyze,omitempty"`
 	// Divergence says how a second run with the same seed differed. It is "" unless such a run has differed.
 	Divergence string `json:"unrepeated,omitempty"`
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 )
 
 const (
@@ -28,6 +29,8 @@ type Counts struct {
 	// WithFault counts the passing variations in which every fault of [Conditions.Checks] took effect. It is 0 if the
 	// failure needs no such fault.
 	WithFault int `json:"with_fault,omitempty"`
+	// Latest is the latest virtual time at which one of them showed the failure, or 0 if that is not known.
+	Latest time.Duration `json:"latest_ns,omitempty"`
 }
 
 // Checked returns the number of variations with a verdict.

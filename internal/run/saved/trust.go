@@ -31,10 +31,13 @@ func IsTrusted(path string) bool {
 }
 
 // trustMarker does not resolve symbolic links: a link to a trusted YAML file would run the scripts beside the link.
-func trustMarker(path string) (string, error) {
+func trustMarker(path string) (string, error) { return fileInCache("trusted", path) }
+
+// fileInCache returns the name of the file for a path in a directory of the user's cache.
+func fileInCache(dir, path string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
-	return filepath.Join(cache, "raftcheck", "trusted", fmt.Sprintf("%x", sha256.Sum256([]byte(path)))), nil
+	return filepath.Join(cache, "raftcheck", dir, fmt.Sprintf("%x", sha256.Sum256([]byte(path)))), nil
 }

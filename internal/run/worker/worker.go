@@ -45,6 +45,7 @@ type Worker struct {
 	watch      func(trace.Event) // see [Job.StreamEvents]
 	without    sim.Omissions     // the faults and delays that a search leaves out
 	searchTime time.Duration     // see [Job.SearchTime]
+	horizon    time.Duration     // see [Job.Horizon]
 	choices    map[string]string // see [Job.Choices]
 
 	clientPrinted func(time.Duration, string) // see [sim.Config.ClientPrinted]
@@ -97,10 +98,22 @@ func (w Worker) Run(ctx context.Context, job Job) iter.Seq[Answer] {
 func (w Worker) runVariations(job Job, yield func(Answer) bool) {
 	quota := Quota{}
 	for ; job.Variation <= job.LastVariation; job.Variation++ {
-		if !yield(w.runFirstTime(job, job.First, quota)) {
+		if !yield(w.runVariation(job, quota)) {
 			return
 		}
 	}
+}
+
+// runVariation runs the job's first variation.
+func (w Worker) runVariation(job Job, quota Quota) Answer {
+	if job.Horizon > 0 && w.Scenario.Vary != nil {
+		short := w
+		short.horizon = job.Horizon
+		if r := short.Execute(job.Options, job.First, withoutContents).Run; r.Failure == nil && r.NotReached == "" {
+			return Answer{Run: r}
+		}
+	}
+	return w.runFirstTime(job, job.First, quota)
 }
 
 // tuneGC makes the garbage collector run when the heap is five times what was reachable, unless GOGC is set. A
@@ -299,6 +312,7 @@ func (w Worker) play(sc scenario.Scenario, o Options, seed uint64, contents bool
 		Scenario: w.name, Seed: seed, ChoiceSalt: w.choiceSalt(), Date: date, Changes: changes, Without: w.without,
 		Ignored: o.Ignored(), Contents: contents, Watch: w.watch, Progress: progress, PadsSnapshots: w.padsSnapshots,
 		Variation:     o.Variation,
+		Horizon:       w.horizon,
 		Choices:       w.choices,
 		WatchChoice:   w.watchChoice,
 		Limits:        bubble.Limits{Timeout: w.WallTimeout(), Memory: maxMemoryMiB},

@@ -93,7 +93,8 @@ func (g *generator) cutLateReplies(at Moment) Moment {
 	at += g.randomDuration(time.Millisecond, 300*time.Millisecond)
 	g.add(at, Action{Do: Stall, Count: 2 << g.rand.IntN(3), For: g.randomDuration(time.Millisecond, time.Second)})
 	g.add(at, Action{Do: Unblock, Earlier: sim.Deliver})
-	at = g.add(at+g.randomDuration(time.Millisecond, 20*time.Millisecond), Action{Do: PassReplies, Count: g.intIn(1, 3)})
+	at += g.randomDuration(time.Millisecond, 20*time.Millisecond)
+	at = g.add(at, Action{Do: PassReplies, Count: g.intIn(1, 3)})
 	if g.oneIn(2) {
 		g.addOn(at+g.randomDuration(time.Millisecond, 100*time.Millisecond), Reset, Victim)
 	}

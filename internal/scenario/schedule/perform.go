@@ -158,8 +158,10 @@ var actionSpecs = map[Kind]actionSpec{
 	StallConnection: onConnection(scenario.Programs.StallConnection),
 	BreakConnection: onConnection(scenario.Programs.BreakConnection),
 	HoldReplies:     onServer(scenario.Programs.HoldReplies),
-	PassReplies:     {count: true, do: onProgram(func(c scenario.Programs, a Action, _ int) { c.PassReplies(a.Count) })},
-	ReleaseReplies:  {do: onProgram(func(c scenario.Programs, _ Action, _ int) { c.ReleaseReplies() })},
+	PassReplies: {count: true, do: onProgram(func(c scenario.Programs, a Action, _ int) {
+		c.PassReplies(a.Count)
+	})},
+	ReleaseReplies: {do: onProgram(func(c scenario.Programs, _ Action, _ int) { c.ReleaseReplies() })},
 	Load: {
 		count: true, size: true, duration: true, waits: true,
 		do: onProgram(func(c scenario.Programs, a Action, _ int) {

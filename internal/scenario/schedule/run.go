@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -12,6 +13,10 @@ import (
 // run runs the operations and actions of the schedule, and returns at its end. Only actions
 // delay locks, so that a reduced schedule shows whether the delays matter.
 func (s Schedule) run(simulation *sim.Sim, w runner) {
+	if end := Moment(simulation.Horizon()); end > 0 && end < s.Length {
+		s.Length = end
+		s.Actions = slices.DeleteFunc(slices.Clone(s.Actions), func(a Action) bool { return a.At >= end })
+	}
 	c := runningSystem{simulation, w, s.System, w.Leader, simulation.Hold()}
 	for _, a := range s.Actions {
 		limit := c.MaxMessage() >> 10

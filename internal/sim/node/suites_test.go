@@ -58,6 +58,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 				r, _ := gotest.RunSeed(t, impl, suite, sc, 7)
 				require.Nil(t, r.Failure)
 				r.Wall = 0
+				r.CPUTime = 0
 				if i == 0 {
 					first = r
 				}

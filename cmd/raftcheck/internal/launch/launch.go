@@ -9,10 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/base/process"
@@ -47,7 +45,7 @@ type Target struct {
 	// ShowsOutput runs the seeds one after the other, and prints what the processes print.
 	ShowsOutput bool
 
-	// Graded makes the result of each scenario independent of other scenarios, and of the number of processors.
+	// Graded makes the result of each scenario independent of other scenarios.
 	Graded bool
 	// FailingTime, if not 0, is the real time after which the remaining runs are left out if one has failed.
 	FailingTime time.Duration
@@ -203,7 +201,7 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 
 		ResultsOnly: e.target.Graded, WithoutRules: e.target.Graded,
 	}
-	if e.target.ShowsOutput || e.target.Graded { // The seeds that share a worker must not depend on the processors.
+	if e.target.ShowsOutput {
 		plan.Processes = 1
 	}
 	plan.Request, err = saved.Requested()
@@ -236,7 +234,6 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 				return nil, err
 			}
 		}
-		before := len(all)
 		for _, name := range s.scenarios {
 			id := s.name + "/" + name
 			t := driver.Task{Suite: s.name, ID: id, Test: id, Workers: e.workers(), Reporter: e.reporter}
@@ -254,7 +251,6 @@ func (e *execution) tasks(each time.Duration) (all []task, err error) {
 			}
 			all = append(all, task{t, d})
 		}
-		slices.SortStableFunc(all[before:], func(a, b task) int { return driver.CompareCost(a.Scenario, b.Scenario) })
 	}
 	return append(regressions, all...), nil
 }
@@ -295,31 +291,16 @@ func (e *execution) workers() (w driver.Workers) {
 	return w
 }
 
-// runAll runs tasks of any suites at the same time, so that all processors work until the end.
 func (e *execution) runAll(ctx context.Context, tasks []task) {
-	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
-	if e.target.ShowsOutput {
-		slots = make(chan struct{}, 1)
-	}
-	var running sync.WaitGroup
-	defer running.Wait()
+	var entries []driver.Entry
 	for _, t := range tasks {
-		n := min(t.driver.ProcessesFor(t.Task), cap(slots))
-		for range n {
-			slots <- struct{}{}
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		running.Go(func() {
-			if err := t.driver.Run(ctx, t.Task); err != nil && ctx.Err() == nil {
+		entries = append(entries, driver.Entry{Task: t.Task, Driver: t.driver, Done: func(err error) {
+			if err != nil && ctx.Err() == nil {
 				e.reporter.reportProblem(results.Problem{Where: t.ID, Text: err.Error()})
 			}
-			for range n {
-				<-slots
-			}
-		})
+		}})
 	}
+	driver.RunAll(ctx, entries)
 }
 
 // finish adds what is known only at the end to the results, and returns them.
