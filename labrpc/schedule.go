@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 	"math"
+	"math/bits"
 	"sync"
 	"time"
 )
@@ -220,15 +221,14 @@ const (
 
 // firstFree returns the first instant from t on whose place is free.
 func (p *places) firstFree(t time.Duration) time.Duration {
-	for !p.free(t) {
-		t++
+	for { // A long run has long rows of taken places, so this skips a word at a time.
+		word, bit := placeOf(t)
+		offset := bits.TrailingZeros64(bit)
+		if free := ^(p.recent[word] | p.older[word]) >> offset; free != 0 {
+			return t + time.Duration(bits.TrailingZeros64(free))
+		}
+		t += time.Duration(64 - offset)
 	}
-	return t
-}
-
-func (p *places) free(t time.Duration) bool {
-	word, bit := placeOf(t)
-	return (p.recent[word]|p.older[word])&bit == 0
 }
 
 func (p *places) take(t time.Duration) {
