@@ -2,7 +2,7 @@ package schedule
 
 import (
 	"cmp"
-	"slices"
+	"math"
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/scenario"
@@ -13,10 +13,6 @@ import (
 // run runs the operations and actions of the schedule, and returns at its end. Only actions
 // delay locks, so that a reduced schedule shows whether the delays matter.
 func (s Schedule) run(simulation *sim.Sim, w runner) {
-	if end := Moment(simulation.Horizon()); end > 0 && end < s.Length {
-		s.Length = end
-		s.Actions = slices.DeleteFunc(slices.Clone(s.Actions), func(a Action) bool { return a.At >= end })
-	}
 	c := runningSystem{simulation, w, s.System, w.Leader, simulation.Hold()}
 	for _, a := range s.Actions {
 		limit := c.MaxMessage() >> 10
@@ -52,7 +48,7 @@ func (s Schedule) startClients(c runningSystem) {
 		c.Go(func() {
 			for _, op := range own {
 				sleepUntil(c.Sim, op.At)
-				if c.Now() > time.Duration(s.Length) {
+				if c.Now() > time.Duration(min(s.Length, horizonOf(c.Sim))) {
 					return
 				}
 				client.Perform(*cmp.Or(op.Replica, new(clients.AnyServer)), op.Input)
@@ -65,6 +61,9 @@ func (s Schedule) startClients(c runningSystem) {
 func (s Schedule) performActions(c runningSystem) {
 	var waited Moment // how far the schedule's clock lags behind the simulation's
 	for i, a := range s.Actions {
+		if waited+a.At > horizonOf(c.Sim) {
+			break
+		}
 		if s.Burst > 0 {
 			c.runner.(scenario.Programs).BurstAround(time.Duration(waited + a.At))
 		}
@@ -86,8 +85,11 @@ func (s Schedule) performActions(c runningSystem) {
 		}
 	}
 
-	sleepUntil(c.Sim, waited+s.Length)
+	sleepUntil(c.Sim, min(waited+s.Length, horizonOf(c.Sim)))
 }
+
+// horizonOf returns the time at which any schedule ends.
+func horizonOf(c *sim.Sim) Moment { return cmp.Or(Moment(c.Horizon()), math.MaxInt64) }
 
 // byClient returns the operations of each client, in the order of the clients' first operations.
 func (s Schedule) byClient() (clients [][]Operation) {
