@@ -252,7 +252,7 @@ func TestGate(t *testing.T) {
 		require.Equal(t, cli.Failed, r.exit, "the command does not use the ten minutes")
 		require.Contains(t, r.out, "1. Panic in gate.TestRaft.func1 (gate_test.go:17)")
 		require.Contains(t, r.out, "::error title=own/")
-		require.Contains(t, r.out, "raftcheck replay "+filepath.Join(dir, "own-Elects-seed1"))
+		require.Regexp(t, "raftcheck replay "+filepath.Join(dir, "own-(Elects|Commits)-seed1"), r.out)
 		require.FileExists(t, filepath.Join(dir, "report.html"))
 		require.FileExists(t, filepath.Join(dir, "own-Elects-seed1", "report.md"))
 		summary, err := os.ReadFile(os.Getenv("GITHUB_STEP_SUMMARY"))

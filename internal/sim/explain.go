@@ -41,7 +41,7 @@ func (s *Sim) Explain(r *record.Result) *outcome.Failure {
 		explain.Delivery(r),
 		explain.SendOrder(r),
 		s.explainLocks(r),
-		s.failureStateOf(r).obstacles,
+		s.explainStall(r),
 		r.Failure.Explanation(),
 		explain.OldTerm(r),
 		cause,
@@ -51,6 +51,7 @@ func (s *Sim) Explain(r *record.Result) *outcome.Failure {
 		known.Mechanisms(r),
 		explainChoices(r),
 	)
+	explain.AddSituation(f, r, s.noun())
 	if issues := s.config.Implementation.Known; len(issues) > 0 {
 		f.Logged = f.MatchingLogLines(issues, s.loggedNear(r))
 		if _, isExcused := f.Excuse(issues, s.config.Scenario, s.Seed()); !isExcused {
@@ -58,6 +59,24 @@ func (s *Sim) Explain(r *record.Result) *outcome.Failure {
 		}
 	}
 	return f
+}
+
+// noun returns the word for a node.
+func (s *Sim) noun() string {
+	if s.system.IsSupervised {
+		return "server"
+	}
+	return "replica"
+}
+
+// explainStall returns the obstacles that the model has shown at the failure, or else what the messages show.
+func (s *Sim) explainStall(r *record.Result) outcome.Explanation {
+	state := s.failureStateOf(r)
+	e := state.obstacles
+	if len(e.Causes) == 0 && len(state.locks) == 0 {
+		e.Causes = explain.Stall(r, s.noun(), s.ElectionTimeout()).Causes
+	}
+	return e
 }
 
 // loggedNear returns the lines near a failure that a known issue may quote.

@@ -31,6 +31,7 @@ import (
 type failures struct {
 	state      atomic.Pointer[failureState]    // of the first failure, if the Sim reported it
 	firstCrash atomic.Pointer[outcome.Failure] // a panic, an exit or a broken guarantee, also after another failure
+	postponed  atomic.Pointer[outcome.Failure] // see [Sim.Postpone]
 	undecided  atomic.Pointer[undecidedDelay]  // the first one
 	lastLine   atomic.Pointer[trace.Event]     // that a node printed
 }
@@ -193,11 +194,7 @@ func (s *Sim) reportRPC(node int, err error) {
 // pause is a bug, and graded code must not escape the other checks by a flood. Otherwise the waste fails only an
 // implementation that claims to be efficient. For any other, it is a limit of the simulator.
 func (s *Sim) reportFlood(node int, flood *labrpc.FloodError) {
-	noun := "replica"
-	if s.system.IsSupervised {
-		noun = "server"
-	}
-	f := s.Failure(outcome.ContractStuck, fmt.Sprintf("%s %d %v", noun, node, flood))
+	f := s.Failure(outcome.ContractStuck, fmt.Sprintf("%s %d %v", s.noun(), node, flood))
 	switch {
 	case flood.Within == 0 || len(s.remotes.list()) > 0:
 		// A busy loop or graded code: the failure stands.

@@ -55,6 +55,7 @@ func (s *Sim) Run(t *testing.T, scenario func()) *record.Result {
 		s.system.Check(r)
 	}
 
+	s.addPostponed(r)
 	s.addWarnings(r)
 	s.addUndecided(r)
 

@@ -49,6 +49,7 @@ func (r *run) result() *record.Result {
 		explainLoops(),
 		r.explainStall(result),
 	)
+	explain.AddSituation(result.Failure, result, "replica")
 	return result
 }
 

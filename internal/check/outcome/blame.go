@@ -1,5 +1,7 @@
 package outcome
 
+import "slices"
+
 // A Blame relates a failure to an assignment of the implementation. The zero blame means that none was found.
 type Blame struct {
 	Fact string
@@ -18,14 +20,18 @@ func (b Blame) AsSoleCause() Blame {
 	return b
 }
 
-// AddTo makes the blame the first cause of a failure.
+// AddTo makes the blame the first cause of a failure. One that only says where to look follows what the messages show.
 func (b Blame) AddTo(f *Failure) {
 	if b.IsSoleCause {
 		f.Causes = nil
 	}
-	if b.Fact != "" {
+	switch {
+	case b.Line != "" && b.Fact != "":
 		f.Causes = append([]string{b.Fact}, f.Causes...)
 		f.Line = b.Line
+	case b.Fact != "":
+		f.Causes = append(slices.Clip(f.Causes), b.Fact)
+		f.Line = ""
 	}
 	if b.Bug != "" || b.Line != "" && !b.IsUnsaved { // the statement says more than the messages
 		f.Bug = b.Bug

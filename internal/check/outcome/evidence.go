@@ -40,6 +40,8 @@ type ProgramEvidence struct {
 	Compared int `json:"compared"`
 	// Snapshots counts the messages with a snapshot or a part of one that began to arrive. Only a decoder shows them.
 	Snapshots int `json:"snapshots"`
+	// RunsWithoutSnapshot counts the passes in which neither a message nor the name of a file has shown one.
+	RunsWithoutSnapshot int `json:"runs_without_snapshot,omitempty"`
 	// MaxKeys is the highest number of keys that a run has written, and MaxValueBytes the most bytes of one write.
 	MaxKeys       int `json:"most_keys"`
 	MaxValueBytes int `json:"largest_value"`
@@ -79,24 +81,25 @@ func (e ProgramEvidence) Plus(other ProgramEvidence) ProgramEvidence {
 	}
 
 	return ProgramEvidence{
-		WritesInFaults:     e.WritesInFaults + other.WritesInFaults,
-		WritesBetween:      e.WritesBetween + other.WritesBetween,
-		Outages:            e.Outages + other.Outages,
-		Compared:           e.Compared + other.Compared,
-		Snapshots:          e.Snapshots + other.Snapshots,
-		MaxKeys:            max(e.MaxKeys, other.MaxKeys),
-		MaxValueBytes:      max(e.MaxValueBytes, other.MaxValueBytes),
-		Watched:            e.Watched + other.Watched,
-		Joined:             e.Joined + other.Joined,
-		Left:               e.Left + other.Left,
-		IsCommand:          e.IsCommand || other.IsCommand,
-		ReproducedSyscalls: e.ReproducedSyscalls + other.ReproducedSyscalls,
-		DivergedSeeds:      e.DivergedSeeds + other.DivergedSeeds,
-		Admin:              admin,
-		Interrupted:        e.Interrupted + other.Interrupted,
-		Corruptions:        e.Corruptions + other.Corruptions,
-		CorruptExits:       e.CorruptExits + other.CorruptExits,
-		CorruptAnswers:     e.CorruptAnswers + other.CorruptAnswers,
+		WritesInFaults:      e.WritesInFaults + other.WritesInFaults,
+		WritesBetween:       e.WritesBetween + other.WritesBetween,
+		Outages:             e.Outages + other.Outages,
+		Compared:            e.Compared + other.Compared,
+		Snapshots:           e.Snapshots + other.Snapshots,
+		RunsWithoutSnapshot: e.RunsWithoutSnapshot + other.RunsWithoutSnapshot,
+		MaxKeys:             max(e.MaxKeys, other.MaxKeys),
+		MaxValueBytes:       max(e.MaxValueBytes, other.MaxValueBytes),
+		Watched:             e.Watched + other.Watched,
+		Joined:              e.Joined + other.Joined,
+		Left:                e.Left + other.Left,
+		IsCommand:           e.IsCommand || other.IsCommand,
+		ReproducedSyscalls:  e.ReproducedSyscalls + other.ReproducedSyscalls,
+		DivergedSeeds:       e.DivergedSeeds + other.DivergedSeeds,
+		Admin:               admin,
+		Interrupted:         e.Interrupted + other.Interrupted,
+		Corruptions:         e.Corruptions + other.Corruptions,
+		CorruptExits:        e.CorruptExits + other.CorruptExits,
+		CorruptAnswers:      e.CorruptAnswers + other.CorruptAnswers,
 	}
 }
 

@@ -27,6 +27,8 @@ type Failure struct {
 	Causes []string `json:",omitempty"`
 	// Context has the state of the cluster, and whatever else helps to understand the failure.
 	Context []string `json:",omitempty"`
+	// Situation names the crashes and partitions that were in force, or is "".
+	Situation string `json:",omitempty"`
 	// Path follows the operations of a history that is not linearizable.
 	Path paths.Path `json:",omitempty"`
 	// Needs is nil unless further runs have tested what the failure needs.
@@ -141,17 +143,26 @@ func (f Failure) IsInconclusive() bool { return f.External || f.Property.Class()
 // Facts returns all facts in the order in which people read them.
 func (f Failure) Facts() []string { return slices.Concat(f.What, f.Reasons(), f.Context) }
 
-// Reasons returns the likely causes and what the failure needs. Facts that name the guilty line of code come first.
+// Reasons returns the likely causes, the situation, and the faults that the failure needs.
 func (f Failure) Reasons() []string {
+	reasons := f.LikelyCauses()
+	if f.Situation != "" {
+		reasons = append(reasons, "faults in force: "+f.Situation)
+	}
+	return append(reasons, f.Needs.DescribeFaults()...)
+}
+
+// LikelyCauses returns the causes and the delay that the failure needs, the decisive one first.
+func (f Failure) LikelyCauses() []string {
 	// A delay long before the faulty statement has only changed the timing.
 	isDelayLongAgo := f.Needs != nil && f.Needs.Delay != nil && f.At-f.Needs.Delay.Until > time.Second
 	switch {
 	case f.AnyOrder, f.Line != "" && isDelayLongAgo:
-		return slices.Concat(f.Causes, f.Needs.DescribeFaults())
+		return slices.Clone(f.Causes)
 	case len(f.Places) > 0, f.Line != "":
-		return slices.Concat(f.Causes, f.Needs.DescribeDelay(), f.Needs.DescribeFaults())
+		return slices.Concat(f.Causes, f.Needs.DescribeDelay())
 	}
-	return slices.Concat(f.Needs.DescribeDelay(), f.Causes, f.Needs.DescribeFaults())
+	return slices.Concat(f.Needs.DescribeDelay(), f.Causes)
 }
 
 // String returns the failure as a few lines of text.

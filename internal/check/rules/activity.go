@@ -40,13 +40,14 @@ type Activity struct {
 
 // An Election is an election that a replica started.
 type Election struct {
-	At       time.Duration // when the first vote request was sent
-	Term     int           // 0 if there has been no election
-	applied  int           // the index of the configuration that the candidate had applied
-	last     int           // the index of the candidate's last entry
-	Refused  []int         // the replicas that refused their vote
-	lateVote int           // the term of the last vote for an earlier election that has arrived since, or 0
-	lateAck  int           // the term of the last acknowledgement from an earlier term that has arrived since, or 0
+	At        time.Duration // when the first vote request was sent
+	Term      int           // 0 if there has been no election
+	applied   int           // the index of the configuration that the candidate had applied
+	last      int           // the index of the candidate's last entry
+	Refused   []int         // the replicas that refused their vote
+	repeaters []int         // the voters whose vote has arrived more than once
+	lateVote  int           // the term of the last vote for an earlier election that has arrived since, or 0
+	lateAck   int           // the term of the last acknowledgement from an earlier term that has arrived since, or 0
 
 	// isLogSent means that messages have shown all of the candidate's log, so it cannot use an unsent configuration.
 	isLogSent bool

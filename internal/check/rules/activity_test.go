@@ -103,7 +103,7 @@ func TestElections(t *testing.T) {
 	p.message(trace.Delivered, 2, 0, vote(true, 6))
 	p.message(trace.Delivered, 1, 0, vote(true, 6))
 	p.message(trace.Delivered, 3, 0, vote(false, 9))
-	sixth := Election{At: time.Second, Term: 6, Refused: []int{3}, lateVote: 5}
+	sixth := Election{At: time.Second, Term: 6, Refused: []int{3}, lateVote: 5, repeaters: []int{2}}
 	require.Equal(t, sixth, p.replicas[0].LastElection)
 	require.Zero(t, p.replicas[0].PreviousElection)
 	require.Equal(t, []int{2, 1}, p.replicas[0].votesFor[6])

@@ -209,6 +209,9 @@ func (m *model) describeLateVotes(replica, term int) string {
 	e := m.replicas[replica].LastElection
 	isEarlierElection := 0 < e.Term && e.Term < term
 	switch {
+	case e.Term == term && e.lateVote == 0 && len(e.repeaters) > 0:
+		return fmt.Sprintf("replica %d received the vote of replica %d for term %d more than once",
+			replica, e.repeaters[0], term)
 	case e.Term == term && e.lateVote > 0:
 		return fmt.Sprintf("replica %d also received a vote for term %d after it had started the election of term %d",
 			replica, e.lateVote, term)

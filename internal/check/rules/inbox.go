@@ -147,6 +147,8 @@ func (r *replica) countVote(voter, term int, granted bool) {
 		}
 		if !slices.Contains(r.votesFor[term], voter) {
 			r.votesFor[term] = append(r.votesFor[term], voter)
+		} else if term == e.Term && !slices.Contains(e.repeaters, voter) {
+			e.repeaters = append(e.repeaters, voter)
 		}
 	case term >= e.Term && !slices.Contains(r.votesFor[e.Term], voter) && !slices.Contains(e.Refused, voter):
 		e.Refused = append(e.Refused, voter)

@@ -74,6 +74,12 @@ func (m *Machine) DataFilesContain(text string) bool {
 	return m.files.disk.DataFilesContain(text)
 }
 
+// HasWritten returns [disk.Disk.HasWritten] for the machine's disk.
+func (m *Machine) HasWritten() bool {
+	defer m.lock()()
+	return m.files.disk.HasWritten()
+}
+
 // DurableSizes returns the [disk.File.DurableSize] of each file, by path.
 func (m *Machine) DurableSizes() map[string]int64 {
 	defer m.lock()()

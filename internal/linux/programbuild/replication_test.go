@@ -74,6 +74,7 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 			require.Nil(t, r.Failure, "%v", r.Failure)
 			require.Empty(t, r.NotReached)
 			require.GreaterOrEqual(t, r.Program.Outages, 3)
+			require.Equal(t, 1, r.Program.RunsWithoutSnapshot)
 			require.Positive(t, min(r.Program.WritesInFaults, r.Program.WritesBetween, r.Program.Compared))
 		}
 		require.Greater(t, slow.Check.Operations, prompt.Check.Operations*9/10)
@@ -81,6 +82,18 @@ func checkWhatAPassProves(t *testing.T, built programs.Setup) {
 	t.Run("only one server has the data", func(t *testing.T) {
 		requireFailure(t, run(t, "one-copy", 0, "Network"), outcome.ServiceLiveness,
 			`none of the servers \[1 2\] answered a read .* while servers \[0\] were unavailable`)
+	})
+	t.Run("a stall names the partition, and quotes only the majority", func(t *testing.T) {
+		r := run(t, "needs-all", 0, "PowerLosses")
+		require.Equal(t, outcome.ServiceLiveness, r.Failure.Property)
+		require.Contains(t, r.Failure.Situation, "a partition separates")
+		require.Len(t, r.Failure.Context, 2, "%v", r.Failure)
+		require.NotContains(t, r.Failure.String(), "discarded")
+	})
+	t.Run("a stall does not hide that nothing is stored", func(t *testing.T) {
+		r := run(t, "needs-all-and-stores-nothing", 0, "PowerLosses")
+		requireFailure(t, r, outcome.Linearizability, "no server has ever written to a file")
+		require.Contains(t, r.Failure.String(), "also failed with: "+outcome.ServiceLiveness)
 	})
 	t.Run("a program that declares one copy passes with a note", func(t *testing.T) {
 		r := run(t, "one-copy", 1, "Network")

@@ -171,9 +171,10 @@ func causesOf(failed []Run) map[string]string {
 		}
 	}
 
-	// Next comes the [outcome.Failure.SharedCause], unless the failure has stack frames, which identify it better.
+	// Next comes the [outcome.Failure.SharedCause], unless stack frames or a named bug identify the failure better. Two
+	// bugs can have the same consequence.
 	for _, run := range failed {
-		if len(run.Failure.Places) == 0 {
+		if len(run.Failure.Places) == 0 && run.Failure.Bug == "" {
 			setDefault(run.Signature, run.Failure.SharedCause)
 		}
 	}

@@ -122,6 +122,11 @@ func (r *Results) programNotes() (notes []Note) {
 		const format = "no run could complete these checks: %s (see docs/reference/faults.md)"
 		notes = append(notes, Note{Text: fmt.Sprintf(format, strings.Join(incomplete, ", "))})
 	}
+	hasPeers := func(run Run) bool { return run.Program != nil && run.Failure == nil && run.Replicas > 1 }
+	if e.RunsWithoutSnapshot > 0 && e.RunsWithoutSnapshot == countRuns(r.Runs, hasPeers) {
+		notes = append(notes, Note{Text: "no message or file name showed a snapshot. If the servers have snapshots, " +
+			"let them take one after about 50 writes"})
+	}
 	if e.IsCommand && e.DivergedSeeds == 0 && e.ReproducedSyscalls == 0 {
 		notes = append(notes, Note{Text: "determinism was not checked, because that needs the scenario NoFaults"})
 	}

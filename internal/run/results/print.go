@@ -146,6 +146,7 @@ func writeDetails(w io.Writer, g Group, maxFacts int) {
 		writeFact(w, line)
 	}
 
+	writeField(w, "faults:", run.Failure.Situation)
 	writeField(w, "size:", g.Size)
 	writeField(w, "config:", outcome.FormatChoices(run.Choices))
 	writeField(w, "risk:", riskOf(run))
@@ -188,26 +189,32 @@ func writeField(w io.Writer, label, value string) {
 // writeBriefCause writes the first facts of one run of a group.
 func writeBriefCause(w io.Writer, title string, run Run) {
 	fmt.Fprintf(w, "%s, such as %s with seed %d\n", title, run.Name(), run.Seed)
-	facts := linesOf(slices.Concat(run.Failure.Causes, run.Failure.What))
-	for _, line := range firstN(facts, briefLines) {
+	causes := run.Failure.LikelyCauses()
+	facts := linesOf(slices.Concat(causes, run.Failure.What))
+	for _, line := range firstN(facts, max(briefLines, decisiveLines(causes))) {
 		writeFact(w, line)
 	}
 	writeField(w, "replay:", run.Replay)
 	writeField(w, "excuse:", run.Declaration)
 }
 
-// factsOf returns up to maxLines lines about a failed run: the observation, its likely causes, some context, and the
-// faults that it needs. If they do not all fit, the later ones are cut.
+// decisiveLines returns the number of lines that the first of the likely causes needs. A long one quotes something.
+func decisiveLines(causes []string) int {
+	const maxLines = 3
+	return min(len(linesOf(firstN(causes, 1))), maxLines)
+}
+
+// factsOf returns about maxLines lines about a failed run: the observation, its likely causes, some context, and the
+// faults that it needs. If they do not all fit, the later ones are cut, but never the first cause.
 func factsOf(run Run, maxLines int) []string {
 	f := run.Failure
 	faults := f.Needs.DescribeFaults()
-	reasons := f.Reasons() // ends with the faults
-	causes := linesOf(reasons[:len(reasons)-len(faults)])
+	causes := linesOf(f.LikelyCauses())
 	observation := observationLines(f, maxLines, len(causes))
 	context := contextLines(f, maxLines-len(observation)-len(causes))
 
 	rest := slices.Concat(causes, context, faults)
-	return slices.Concat(observation, firstN(rest, maxLines-len(observation)))
+	return slices.Concat(observation, firstN(rest, max(maxLines-len(observation), decisiveLines(f.LikelyCauses()))))
 }
 
 // observationLines returns up to maxLines lines of what was observed. It leaves room for the likely causes, because

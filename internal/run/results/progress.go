@@ -159,7 +159,9 @@ func (p *Progress) announce(run Run) {
 	switch {
 	case len(p.signatures) > 1:
 	case p.HasSummary:
-		for _, line := range firstN(linesOf(run.Failure.What), 1) {
+		causes := run.Failure.LikelyCauses()
+		observed := firstN(linesOf(run.Failure.What), 1)
+		for _, line := range slices.Concat(observed, firstN(linesOf(causes), decisiveLines(causes))) {
 			writeFact(&text, line)
 		}
 		writeField(&text, "report:", run.Report)

@@ -10,6 +10,7 @@ import (
 // Clone returns an independent disk with the files that a process sees, all of them durable.
 func (d *Disk) Clone() *Disk {
 	clone := New()
+	clone.hasWritten = d.hasWritten
 	clones := map[*File]*File{} // preserves hard links
 	for at, f := range d.All() {
 		if clones[f] == nil {

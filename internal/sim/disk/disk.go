@@ -41,7 +41,12 @@ type Disk struct {
 	journal   []change // metadata changes that are not yet durable, oldest first
 	committed int      // number of changes that precede journal[0]
 	kills     int      // number of calls to Kill
+
+	hasWritten bool
 }
+
+// HasWritten reports whether any file of this disk has ever had a write.
+func (d *Disk) HasWritten() bool { return d.hasWritten }
 
 // A change of names, or of the length of a file, is atomic. A file system writes these changes to its journal.
 type change struct {

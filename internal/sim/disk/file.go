@@ -179,6 +179,7 @@ func (f *File) touch(needed bool) {
 // Write records new content at an offset of a regular file. It copies the data. For O_SYNC or O_DSYNC, also call
 // [File.SyncRange].
 func (f *File) Write(at int64, data []byte, by Caller) {
+	f.disk.hasWritten = true
 	data = bytes.Clone(data)
 	from := origin{by, f.disk.kills}
 	allocates := false

@@ -188,8 +188,12 @@ func (p *Prober) writeAtEach(client *workload.Client, targets []int) (keys []str
 }
 
 // checkAvailableWithout disconnects a minority, and requires that the majority accepts writes and answers reads,
-// including reads of the given keys. It returns false if the simulator has omitted the partition.
+// including reads of the given keys. It returns false if the simulator has omitted the partition, or the check has
+// failed in this run.
 func (p *Prober) checkAvailableWithout(client *workload.Client, minority []int, keys ...string) (checked bool) {
+	if p.sim.HasPostponed() {
+		return false
+	}
 	p.sim.Separate(minority)
 	if slices.ContainsFunc(minority, p.sim.Connected) {
 		return false
@@ -202,11 +206,18 @@ func (p *Prober) checkAvailableWithout(client *workload.Client, minority []int, 
 	p.changeClientLinks(minority, (*labrpc.Link).Cut) // Otherwise a client could follow a redirect to the minority.
 
 	majority := slices.DeleteFunc(p.cluster.MemberIDs(), func(i int) bool { return slices.Contains(minority, i) })
-	lastWrite := p.requireMajority(client, majority, minority, keys)
+	lastWrite, unmet := p.awaitService(client, majority, keys)
+	if unmet != "" {
+		p.postpone(p.diagnoseMajority(majority, minority, unmet))
+	}
+	p.changeClientLinks(minority, (*labrpc.Link).Heal)
+	if unmet != "" {
+		p.sim.Separate(nil)
+		return false
+	}
 	p.observed.Evidence.Outages += len(minority)
 
 	// The minority has missed the last write, so an answer from its own state is a stale read.
-	p.changeClientLinks(minority, (*labrpc.Link).Heal)
 	for _, server := range minority {
 		if p.sim.IsUp(server) {
 			p.workload.ShortTimeoutClient().GetFrom(server, lastWrite.Key)
@@ -238,24 +249,27 @@ func (p *Prober) changeClientLinks(servers []int, change func(*labrpc.Link)) {
 	}
 }
 
-// requireMajority requires that a majority accepts writes and answers reads, and returns the last write.
-func (p *Prober) requireMajority(
-	client *workload.Client, majority, minority []int, keys []string,
-) clients.Operation {
-	lastWrite, unmet := p.awaitWrites(client, majority)
+// awaitService waits until some servers accept writes and answer reads. The results are as for awaitWrites.
+func (p *Prober) awaitService(client *workload.Client, among []int, keys []string) (clients.Operation, string) {
+	lastWrite, unmet := p.awaitWrites(client, among)
 	if unmet == "" && client.Has(checker.Get) {
-		unmet = p.awaitReads(client, majority, lastWrite.Server, keys)
+		unmet = p.awaitReads(client, among, lastWrite.Server, keys)
 	}
-	if unmet != "" {
-		p.failMajority(majority, minority, unmet)
-	}
-	return lastWrite
+	return lastWrite, unmet
 }
 
-// failMajority fails the run because a majority does not work on its own. unmet is as for awaitWrites.
-func (p *Prober) failMajority(majority, minority []int, unmet string) {
-	p.FailLiveness("none of the servers %v %s within %v while servers %v were unavailable. They are a majority, "+
-		"and there was no other fault", majority, unmet, p.timeout(), minority)
+// diagnoseMajority returns the failure of a majority that does not work on its own. unmet is as for awaitWrites.
+func (p *Prober) diagnoseMajority(majority, minority []int, unmet string) outcome.Failure {
+	return p.diagnoseLiveness("none of the servers %v %s within %v while servers %v were unavailable. "+
+		"They are a majority, and there was no other fault", majority, unmet, p.timeout(), minority)
+}
+
+// postpone lets the run go on after a stall. It fails the run at once for a mistake in the test.
+func (p *Prober) postpone(f outcome.Failure) {
+	if f.Property != outcome.ServiceLiveness {
+		p.sim.FailWith(f)
+	}
+	p.sim.Postpone(f)
 }
 
 // awaitWrites tries the given servers in turn until one accepts consecutiveWrites writes, and returns the last write.

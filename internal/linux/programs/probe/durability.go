@@ -125,7 +125,8 @@ func (p *Prober) killMinority(client *workload.Client, q quorums, outage time.Du
 	}
 	accepted, unmet := p.awaitWrites(client, q.writers)
 	if unmet != "" && mustAccept {
-		p.failMajority(slices.Sorted(slices.Values(q.writers)), slices.Sorted(slices.Values(q.minority)), unmet)
+		writers, minority := slices.Sorted(slices.Values(q.writers)), slices.Sorted(slices.Values(q.minority))
+		p.sim.FailWith(p.diagnoseMajority(writers, minority, unmet))
 	}
 	return accepted.Server, unmet == ""
 }

@@ -33,7 +33,9 @@ func (p *Prober) checkReconnects(client *workload.Client) {
 	p.awaitFullQuorum(client)
 	p.sim.Separate(minority)
 	p.changeClientLinks(minority, (*labrpc.Link).Cut)
-	p.requireMajority(client, majority, minority, nil)
+	if _, unmet := p.awaitService(client, majority, nil); unmet != "" {
+		p.sim.FailWith(p.diagnoseMajority(majority, minority, unmet))
+	}
 
 	p.sim.Step()
 	connections := p.cluster.Machines.ConnectionsAmong(majority)

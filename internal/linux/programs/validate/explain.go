@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/checker"
+	"github.com/raftcheck/raftcheck/internal/check/explain"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/record"
 	"github.com/raftcheck/raftcheck/internal/linux/programs/servers"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
 
@@ -20,7 +22,7 @@ func (v *Validator) ExplainFailure(r *record.Result) (bug, cause, context outcom
 		return bug, cause, context
 	}
 
-	cause.Causes = slices.Concat(
+	cause.Causes = slices.Concat(v.describeMissingFiles(r),
 		v.describeCorruptions(r.FailureTime()), v.operator.DescribeChanges(r.FailureTime()), v.describeLosses(r))
 	if len(lostRenames(r, v.scopeOf(r), v.losses())) > 0 {
 		cause.Kinds = []raftiface.FactKind{raftiface.FactLostRename}
@@ -30,6 +32,17 @@ func (v *Validator) ExplainFailure(r *record.Result) (bug, cause, context outcom
 	}
 	context.Context = slices.Concat(v.suggestWriteBeforeRead(r), v.describeTornWrites(r), v.quoteLogs(r))
 	return bug, cause, context
+}
+
+// describeMissingFiles says so if a client has missed a write after restarts, and the servers have no data at all.
+func (v *Validator) describeMissingFiles(r *record.Result) []string {
+	restartsBefore := func(e trace.Event) bool { return e.At < r.FailureTime() }
+	hasWritten := func(s *servers.Server) bool { return s.Machine.HasWritten() }
+	if !isHistoryFailure(r) || !slices.ContainsFunc(r.Events(trace.Halted), restartsBefore) ||
+		slices.ContainsFunc(v.cluster.Servers, hasWritten) {
+		return nil
+	}
+	return []string{"no server has ever written to a file in its data directory, so a restart loses all that it had"}
 }
 
 // suggestWriteBeforeRead returns advice after a stale read that needed no fault, which is usually by design.
@@ -84,6 +97,20 @@ func (v *Validator) scopeOf(r *record.Result) scope {
 	default:
 		return scope{to: f.At, servers: v.sim.Others()}
 	}
+}
+
+// quotedScope is scopeOf for the facts that people read. A stall is about the servers that should have made progress,
+// and about the time since they last did.
+func (v *Validator) quotedScope(r *record.Result) scope {
+	within := v.scopeOf(r)
+	if r.Failure.Property != outcome.ServiceLiveness {
+		return within
+	}
+	within.from = v.lastWorkedBefore(r)
+	if s := explain.SituationAt(r, "server", within.to); s != nil && 2*len(s.LargestGroup()) > v.sim.Size() {
+		within.servers = s.LargestGroup()
+	}
+	return within
 }
 
 // isHistoryFailure reports whether the failure of a result is its contradiction in the client history.
@@ -157,7 +184,7 @@ func (v *Validator) describeLosses(r *record.Result) []string {
 		return nil
 	}
 
-	within := v.scopeOf(r)
+	within := v.quotedScope(r)
 	var lostContents, others []string
 	for i, losses := range v.relevantLosses(r.Failure, within) {
 		if len(losses) == 0 {
@@ -258,7 +285,7 @@ func (v *Validator) quoteLogs(r *record.Result) (quotes []string) {
 		return nil
 	}
 
-	within := v.scopeOf(r)
+	within := v.quotedScope(r)
 	for _, i := range within.servers {
 		if s := v.cluster.Servers[i]; s.HasStarted() {
 			quotes = append(quotes, s.QuoteLog(within.to))

@@ -2,6 +2,7 @@ package validate
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/check/record"
 	"github.com/raftcheck/raftcheck/internal/linux/machine"
 	"github.com/raftcheck/raftcheck/internal/run/runfile"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
 )
 
 // CompleteResult adds what is specific to programs to the result of a run that has ended, and settles its verdict.
@@ -21,6 +23,9 @@ func (v *Validator) CompleteResult(r *record.Result) {
 	r.Hints = slices.Concat(r.Hints, v.hints(r))
 	r.Rules.Unread = nil // The hints have described the undecoded messages.
 	r.Program = new(v.totalEvidence())
+	if r.Failure == nil && r.Replicas > 1 && !v.showsSnapshot(r) {
+		r.Program.RunsWithoutSnapshot = 1
+	}
 	r.Program.RecoveryFault = string(v.recoveryFaultBefore(r))
 	v.checkPreconditions(r)
 	r.Files = v.files()
@@ -37,6 +42,21 @@ func (v *Validator) totalEvidence() outcome.ProgramEvidence {
 	total.IsCommand = v.cluster.Program.RunsUnderSupervisor()
 	total.ServerPath = v.cluster.Machines.ServerPath()
 	return total
+}
+
+// snapshotFile matches the usual names of snapshots.
+var snapshotFile = regexp.MustCompile(`(?i)snap|checkpoint|dump`)
+
+// showsSnapshot reports whether a message, a state machine or the name of a file shows a snapshot.
+func (v *Validator) showsSnapshot(r *record.Result) bool {
+	for _, s := range v.cluster.Servers {
+		for path, size := range s.Machine.DurableSizes() {
+			if size > 0 && snapshotFile.MatchString(path) {
+				return true
+			}
+		}
+	}
+	return r.Program.Snapshots > 0 || len(r.Events(trace.Compacted)) > 0 || len(r.Events(trace.Installed)) > 0
 }
 
 // checkPreconditions records in which ways the run has not tested what its scenario is for.

@@ -50,10 +50,16 @@ func (v *Validator) reclassifyResult(r *record.Result) {
 		return
 	}
 
-	v.cluster.Machines.DismissMonitoredLimits(lastWorkedAt(r.History, v.cluster.MemberIDs()))
+	v.cluster.Machines.DismissMonitoredLimits(v.lastWorkedBefore(r))
 	if limits := v.simulatorLimitations(r); len(limits) > 0 {
 		r.Failure = reclassified(f, outcome.Unsimulated, limits)
 	}
+}
+
+// lastWorkedBefore is lastWorkedAt for the time before the failure of a result.
+func (v *Validator) lastWorkedBefore(r *record.Result) time.Duration {
+	isLater := func(op checker.Operation) bool { return op.Call > r.Failure.At }
+	return lastWorkedAt(slices.DeleteFunc(slices.Clone(r.History), isLater), v.cluster.MemberIDs())
 }
 
 // lastWorkedAt returns the latest time after which the cluster has accepted a put and every member has answered a

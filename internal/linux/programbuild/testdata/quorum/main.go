@@ -129,6 +129,9 @@ func save(e entry) {
 		saveMapped(e)
 		return
 	}
+	if bug == "needs-all-and-stores-nothing" {
+		return
+	}
 	check(json.NewEncoder(file).Encode(e))
 	if bug != "maps" {
 		check(file.Sync())
@@ -160,7 +163,11 @@ func askMajority(ctx context.Context, e entry) (entry, error) {
 			}
 		}()
 	}
-	for range len(among)/2 + 1 {
+	needed := len(among)/2 + 1
+	if strings.HasPrefix(bug, "needs-all") {
+		needed = len(among)
+	}
+	for range needed {
 		select {
 		case answer := <-answers:
 			if answer.isAfter(e) {

@@ -1,0 +1,180 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftcheck/raftcheck/internal/check/outcome"
+	"github.com/raftcheck/raftcheck/internal/check/paths"
+	"github.com/raftcheck/raftcheck/internal/check/record"
+	"github.com/raftcheck/raftcheck/labrpc/trace"
+)
+
+// A Situation has the crashes and the partitions that are in force at a moment.
+type Situation struct {
+	noun      string          // "replica" or "server"
+	downSince []time.Duration // by node; 0 if it runs or has never started
+	isUp      []bool          // by node
+	links     [][]string      // by sender and receiver, a state such as [trace.LinkCut]
+	// linksSince is the time of the latest change to a link, and since that of any change.
+	linksSince, since time.Duration
+}
+
+// SituationAt returns the situation just before a time. It is nil if the trace does not show it.
+func SituationAt(r *record.Result, noun string, at time.Duration) *Situation {
+	if r.Trace == nil || r.Trace.Len() > len(r.Trace.Events()) {
+		return nil
+	}
+	s := &Situation{noun: noun, downSince: make([]time.Duration, r.Replicas), isUp: make([]bool, r.Replicas)}
+	for range r.Replicas {
+		s.links = append(s.links, slices.Repeat([]string{trace.LinkOpen}, r.Replicas))
+	}
+	for _, e := range r.Trace.Events() {
+		if e.At >= at {
+			break
+		}
+		if e.From >= 0 && max(e.From, e.To) < r.Replicas {
+			s.add(e)
+		}
+	}
+	return s
+}
+
+func (s *Situation) add(e trace.Event) {
+	switch e.Kind {
+	case trace.Booted:
+		s.isUp[e.From] = true
+		s.downSince[e.From] = 0
+	case trace.Halted:
+		s.isUp[e.From] = false
+		s.downSince[e.From] = e.At
+	case trace.LinkChanged:
+		s.links[e.From][e.To] = e.Text
+		s.linksSince = e.At
+	default:
+		return
+	}
+	s.since = e.At
+}
+
+// areConnected reports whether two different nodes run, and reach each other.
+func (s *Situation) areConnected(a, b int) bool {
+	return a != b && s.isUp[a] && s.isUp[b] && s.links[a][b] == trace.LinkOpen && s.links[b][a] == trace.LinkOpen
+}
+
+// LargestGroup returns the running node that reaches the most others, together with those, in order.
+func (s *Situation) LargestGroup() (largest []int) {
+	for a := range s.isUp {
+		var group []int
+		for b := range s.isUp {
+			if s.isUp[a] && a == b || s.areConnected(a, b) {
+				group = append(group, b)
+			}
+		}
+		if len(group) > len(largest) {
+			largest = group
+		}
+	}
+	return largest
+}
+
+// faults returns a step for each fault, at the time since which it is in force.
+func (s *Situation) faults() (steps paths.Path) {
+	if text, node := s.describeLinks(); text != "" {
+		steps = append(steps, paths.Step{At: s.linksSince, Replica: node, Text: text})
+	}
+	for node, since := range s.downSince {
+		if since > 0 {
+			text := fmt.Sprintf("%s %d is down", s.noun, node)
+			steps = append(steps, paths.Step{At: since, Replica: node, Text: text})
+		}
+	}
+	return steps
+}
+
+// describeLinks returns "" if all links are open. Otherwise node is one that is affected.
+func (s *Situation) describeLinks() (text string, node int) {
+	var twoWay, oneWay, held []string
+	for from, row := range s.links {
+		for to, state := range row {
+			switch {
+			case state == trace.LinkOpen:
+				continue
+			case state == trace.LinkHeld:
+				held = append(held, fmt.Sprintf("%d→%d", from, to))
+			case s.links[to][from] != trace.LinkCut:
+				oneWay = append(oneWay, fmt.Sprintf("%d→%d", from, to))
+			case from < to:
+				twoWay = append(twoWay, fmt.Sprintf("%d↔%d", from, to))
+			}
+			node = from
+		}
+	}
+
+	var parts []string
+	if sides := s.sides(); len(sides) > 1 {
+		slices.SortStableFunc(sides, func(a, b []int) int { return cmp.Compare(len(a), len(b)) })
+		if len(sides) == 2 {
+			parts = append(parts, fmt.Sprintf("a partition separates %v from %v", sides[0], sides[1]))
+		} else {
+			parts = append(parts, fmt.Sprint("a partition has the sides ", sides))
+		}
+		node = sides[0][0]
+	} else if twoWay != nil {
+		parts = append(parts, "a partial partition cuts "+strings.Join(twoWay, ", "))
+	}
+	if oneWay != nil {
+		parts = append(parts, "a one-way partition cuts "+strings.Join(oneWay, ", "))
+	}
+	if held != nil {
+		parts = append(parts, "messages are delayed on "+strings.Join(held, ", "))
+	}
+	return strings.Join(parts, ", and "), node
+}
+
+// sides returns the groups between which all links are cut both ways, if no other link is. Otherwise it returns nil.
+func (s *Situation) sides() (sides [][]int) {
+	isCut := func(a, b int) bool { return s.links[a][b] == trace.LinkCut && s.links[b][a] == trace.LinkCut }
+	sideOf := make([]int, len(s.links))
+	for node := range s.links {
+		sideOf[node] = slices.IndexFunc(sides, func(side []int) bool { return !isCut(node, side[0]) })
+		if sideOf[node] < 0 {
+			sideOf[node] = len(sides)
+			sides = append(sides, nil)
+		}
+		sides[sideOf[node]] = append(sides[sideOf[node]], node)
+		for earlier := range node {
+			if isCut(node, earlier) != (sideOf[node] != sideOf[earlier]) {
+				return nil
+			}
+		}
+	}
+	return sides
+}
+
+// AddSituation states the faults that were in force at a failure, and puts those at the time of a wrong answer's
+// operations among their steps. noun is the word for a node.
+func AddSituation(f *outcome.Failure, r *record.Result, noun string) {
+	s := SituationAt(r, noun, r.FailureTime())
+	if s == nil || f.InAudit || f.Property == outcome.ContractLeak {
+		return
+	}
+
+	var texts []string
+	for _, fault := range s.faults() {
+		texts = append(texts, fmt.Sprintf("%s since %.6fs", fault.Text, fault.At.Seconds()))
+	}
+	f.Situation = strings.Join(texts, "; ")
+	if texts == nil && f.Property.Class() == outcome.Liveness && r.FaultsInEffect > 0 {
+		f.Situation = fmt.Sprintf("no %s has been down or cut off since %.6fs", noun, s.since.Seconds())
+	}
+
+	if len(f.Path) > 0 {
+		steps := slices.Concat(SituationAt(r, noun, f.Path[0].At).faults(), s.faults(), f.Path)
+		slices.SortStableFunc(steps, func(a, b paths.Step) int { return cmp.Compare(a.At, b.At) })
+		f.Path = slices.Compact(steps)
+	}
+}
