@@ -56,7 +56,7 @@ type Result struct {
 //
 // No key exists at the start, unless the history is from [History.WithInitialValue].
 //
-// A history is linearizable if the history of each key is. Two independent procedures check each key:
+// A history is linearizable if the history of each key is. Two procedures check each key:
 //
 //   - Porcupine tries the orders of concurrent operations. This can take exponential time. It gets a long history in
 //     segments.

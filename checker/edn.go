@@ -139,6 +139,9 @@ func (p *ednParser) value(depth int) (any, error) {
 		return atom(string(rest[:2]) + string(p.until(delimiters))), nil
 	}
 	word := p.until(delimiters)
+	if len(word) == 0 { // This delimiter is space only in EDN.
+		return nil, fmt.Errorf("unexpected %q", p.text[p.at])
+	}
 	if value, isKnown := p.words[string(word)]; isKnown || string(word) == "nil" || string(word) == "null" {
 		return value, nil
 	}

@@ -215,6 +215,10 @@ func TestReadEventsNamesWhatIsWrong(t *testing.T) {
 		{json + `{"process": 0,`, "line 2: the JSON ends in the middle of a value"},
 		{"[" + json, "the JSON ends in the middle of a value"},
 		{json + "\nhello", "line 3: invalid character 'h'"},
+		{json + "{\"process\": 0,\f\"f\": 1}", "line 2: invalid character '\\f'"},
+		{"[" + json + json + "]", "line 2: want a comma"},
+		{"[" + json + ",," + json + "]", "line 2: invalid character ','"},
+		{`{:process 0 :value 1 "value" 2}`, `has the key "value" twice`},
 		{json + "]", "line 2: invalid character ']'"},
 
 		{"{:type :invoke}", number + "nil"},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 )
 
@@ -18,26 +19,54 @@ func newJSONParser(text []byte) jsonParser { return jsonParser{newEDNParser(text
 var errTruncatedJSON = errors.New("the JSON ends in the middle of a value")
 
 func (p jsonParser) each(f func(value any, begin int) error) error {
-	for inList := false; ; {
-		p.at = len(p.text) - len(bytes.TrimLeft(p.text[p.at:], " \t\r\n,"))
-		switch {
-		case p.at == len(p.text) && !inList:
-			return nil
-		case p.at == len(p.text):
-			return errTruncatedJSON
-		case p.text[p.at] == '[' && !inList, p.text[p.at] == ']' && inList:
-			p.at++
-			inList = !inList
-			continue
-		}
+	event := func() error {
 		value, err := p.validValue()
 		if err != nil {
 			return err
 		}
-		if err := f(value, p.event); err != nil {
+		return f(value, p.event)
+	}
+	for p.skipBlanks(); p.at < len(p.text); p.skipBlanks() {
+		var err error
+		if p.accept('[') {
+			err = p.restOfList(event)
+		} else {
+			err = event()
+		}
+		if err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// restOfList calls read before each element of a list whose bracket has been read.
+func (p jsonParser) restOfList(read func() error) error {
+	for isFirst := true; !p.accept(']'); isFirst = false {
+		switch {
+		case p.at == len(p.text):
+			return errTruncatedJSON
+		case !isFirst && !p.accept(','):
+			return fmt.Errorf("want a comma between the events of a list, got %q", p.text[p.at])
+		}
+		p.skipBlanks()
+		if err := read(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p jsonParser) skipBlanks() { p.at = len(p.text) - len(bytes.TrimLeft(p.text[p.at:], " \t\r\n")) }
+
+// accept reads the next character after any blanks, if it is c.
+func (p jsonParser) accept(c byte) bool {
+	p.skipBlanks()
+	isNext := p.at < len(p.text) && p.text[p.at] == c
+	if isNext {
+		p.at++
+	}
+	return isNext
 }
 
 // validValue returns the next value, which must be JSON.
@@ -55,7 +84,7 @@ func (p jsonParser) validValue() (any, error) {
 		return nil, syntax
 	}
 	switch {
-	case errors.Is(invalid, io.ErrUnexpectedEOF) && len(rest) <= maxEvent:
+	case (errors.Is(invalid, io.ErrUnexpectedEOF) || errors.Is(invalid, io.EOF)) && len(rest) <= maxEvent:
 		return nil, errTruncatedJSON
 	case err == nil:
 		return nil, errors.New("want JSON, got " + quote(string(p.text[p.event:p.at])))

@@ -37,7 +37,7 @@ func findOverwritten(ops History) *Contradiction {
 			continue
 		}
 		found := op.before()
-		write := lastWrites[found].before(op.Return + 1)
+		write := lastWrites[found].before(min(op.Return, never-1) + 1)
 		if write == nil && found.Exists {
 			claim := fmt.Sprintf("%s %s, but %v had not been written", op.Input, op.Answer(), found)
 			return newContradiction(claim, op)

@@ -50,6 +50,10 @@ func newObject(values []any) (object, error) {
 		switch key.(type) {
 		case []any, set, object:
 			comparable = atom(literal(key))
+		case atom: // An event's field is either of :value and "value".
+			if name := nameOf(key); name != "" {
+				comparable = name
+			}
 		}
 		if seen[comparable] {
 			return nil, fmt.Errorf("a map has the key %s twice", brief(key))

@@ -30,6 +30,13 @@ func ExampleRun_configurations() {
 	}, "persistence")
 }
 
+// The user's own subtest has taken the name of the suite, so package testing renames the suite's.
+func TestOwnSubtestWithTheNameOfASuite(t *testing.T) {
+	testenv.Slow(t, "repeats a suite")
+	t.Run("reads", func(*testing.T) {})
+	suites.Run(t, raft.Implementation(), "reads")
+}
+
 // t stands for the argument of the user's test.
 var t *testing.T
 

@@ -169,7 +169,8 @@ func (f *fsm) deliver(e entry) {
 			MembershipValid: true, MembershipIndex: int(e.index), Membership: membershipOf(*e.configuration),
 		})
 	default:
-		f.send(raftiface.ApplyMsg{CommandValid: true, Command: raftiface.DecodeCommand(e.command), CommandIndex: int(e.index)})
+		command := raftiface.DecodeCommand(e.command)
+		f.send(raftiface.ApplyMsg{CommandValid: true, Command: command, CommandIndex: int(e.index)})
 	}
 }
 

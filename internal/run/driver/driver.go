@@ -123,6 +123,9 @@ func (d *Driver) ForService(service raftiface.Implementation) (*Driver, error) {
 	return serviceDriver, err
 }
 
+// FailFast leaves out the remaining runs, because something else has failed.
+func (d *Driver) FailFast() { d.policy.stop(errFailFast) }
+
 // reasonToOmit returns why further runs would only repeat known causes, or nil.
 func (d *Driver) reasonToOmit(t Task) error {
 	usesRaft := d.raft != nil && t.Scenario.Replicas > 1 // A single server has no Raft.

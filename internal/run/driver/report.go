@@ -70,6 +70,7 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	s.turns.resize(-1) // The analysis takes the place of a worker.
 	defer s.turns.resize(1)
 	alone := r.Replay
+	searchTime := s.policy.searchTime(r.Run)
 	shown := s.alone(r.Answer)
 	replayed := ""
 	if s.claimReplay(*r) {
@@ -86,7 +87,7 @@ func (s *task) fullReport(ctx context.Context, r *run, shrinks bool) string {
 	if shown.Shrunk != nil {
 		text += "\n  shrunk:    " + s.reportShrunk(ctx, shown.Shrunk, filepath.Dir(r.Report))
 	}
-	isCutShort := shown.Shrunk != nil && !s.plan.IsSingleScenario && shown.Shrunk.Took > s.policy.stepTime()
+	isCutShort := shown.Shrunk != nil && !s.plan.IsSingleScenario && shown.Shrunk.Took > searchTime
 	switch isInSummary := shrinks || replayed != ""; {
 	case s.isSavedFailure(r.Run):
 		s.inheritCounts(r.Run)

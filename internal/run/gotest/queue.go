@@ -31,6 +31,26 @@ type queue struct {
 	running     sync.WaitGroup
 }
 
+// enter begins a subtest, to learn the name that package testing gives it. That is "" if it does not run. The caller
+// must call finish, which calls f and waits for it.
+func enter(t *testing.T, name string, f func(*testing.T)) (fullName string, finish func()) {
+	names := make(chan string, 2)
+	proceed := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		t.Run(name, func(t *testing.T) {
+			names <- t.Name()
+			<-proceed
+			f(t)
+		})
+		names <- ""
+	})
+	return <-names, func() {
+		close(proceed)
+		running.Wait()
+	}
+}
+
 // subtestsOf returns the scenarios that -raft.run selects.
 func subtestsOf(suites []scenario.Suite, parentOf func(suite string) string) (all []subtest) {
 	for _, suite := range suites {

@@ -46,10 +46,9 @@ func (test Test) hash(id, scenario string) map[string]string {
 
 // A session runs the suites of a test, one after the other.
 type session interface {
-	// Start starts the runs of the suites, and has the package's regressions for them as subtests of t. parentOf
-	// returns the name of the test whose subtests are the scenarios of a suite.
-	Start(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string)
-	// Run runs a suite. Each scenario is a subtest of t, which runs the seeds that the flags select.
+	// RunSuites runs the package's regressions for the suites, and then each suite, as subtests of t.
+	RunSuites(t *testing.T, suites []scenario.Suite)
+	// Run is like RunSuites, but each scenario of the suite is a subtest of t itself.
 	Run(t *testing.T, suite scenario.Suite)
 	// End prints what the suites have checked, and fails t unless the verdict is a pass.
 	End(t *testing.T)
@@ -75,10 +74,7 @@ func (test Test) RunSuites(t *testing.T, suites ...scenario.Suite) {
 	t.Helper()
 	s := test.begin(t, suites...)
 	defer s.End(t)
-	s.Start(t, suites, func(suite string) string { return t.Name() + "/" + suite })
-	for _, suite := range suites {
-		t.Run(suite.Name, func(t *testing.T) { s.Run(t, suite) })
-	}
+	s.RunSuites(t, suites)
 }
 
 // Run runs a whole session with one suite. Its scenarios are subtests of t itself.
@@ -86,7 +82,6 @@ func (test Test) Run(t *testing.T, suite scenario.Suite) {
 	t.Helper()
 	s := test.begin(t, suite)
 	defer s.End(t)
-	s.Start(t, []scenario.Suite{suite}, func(string) string { return t.Name() })
 	s.Run(t, suite)
 }
 
@@ -145,8 +140,12 @@ func (w workerSession) Run(t *testing.T, suite scenario.Suite) {
 	}
 }
 
-// Start does nothing, because a worker runs a regression as the scenario that it came from.
-func (workerSession) Start(*testing.T, []scenario.Suite, func(string) string) {}
+// RunSuites leaves out the regressions, because a worker runs one as the scenario that it came from.
+func (w workerSession) RunSuites(t *testing.T, suites []scenario.Suite) {
+	for _, suite := range suites {
+		t.Run(suite.Name, func(t *testing.T) { w.Run(t, suite) })
+	}
+}
 
 func (workerSession) End(*testing.T) {}
 
@@ -156,7 +155,6 @@ func IsClientProcess() bool { return os.Getenv(protocol.Variable) != "" }
 // idleSession is the session of the client process, which skips every suite on its way to the program that it serves.
 type idleSession struct{}
 
-func (idleSession) Start(*testing.T, []scenario.Suite, func(string) string) {}
-
-func (idleSession) Run(*testing.T, scenario.Suite) {}
-func (idleSession) End(*testing.T)                 {}
+func (idleSession) RunSuites(*testing.T, []scenario.Suite) {}
+func (idleSession) Run(*testing.T, scenario.Suite)         {}
+func (idleSession) End(*testing.T)                         {}

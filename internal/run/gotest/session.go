@@ -1,6 +1,7 @@
 package gotest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -108,8 +109,33 @@ func (s *driverSession) dirForReports() string {
 // nameOf returns the name of a test in the results.
 func nameOf(t *testing.T) string { return testedPackage() + " " + t.Name() }
 
+// RunSuites implements [session].
+func (s *driverSession) RunSuites(t *testing.T, suites []scenario.Suite) {
+	t.Helper()
+	names := map[string]string{}
+	var finishes []func()
+	defer func() {
+		for _, finish := range finishes {
+			finish()
+		}
+	}()
+	for _, suite := range suites {
+		name, finish := enter(t, suite.Name, func(t *testing.T) { s.runSuite(t, suite) })
+		names[suite.Name] = name
+		finishes = append(finishes, finish)
+	}
+	s.start(t, suites, func(suite string) string { return cmp.Or(names[suite], t.Name()+"/"+suite) })
+}
+
 // Run implements [session].
 func (s *driverSession) Run(t *testing.T, suite scenario.Suite) {
+	t.Helper()
+	s.start(t, []scenario.Suite{suite}, func(string) string { return t.Name() })
+	s.runSuite(t, suite)
+}
+
+// runSuite has a subtest for each scenario.
+func (s *driverSession) runSuite(t *testing.T, suite scenario.Suite) {
 	t.Helper()
 	// A process that ends between two scenarios leaves this batch unfinished.
 	batch := &results.Batch{Name: nameOf(t), First: flags.seed}
@@ -142,8 +168,9 @@ func (s *driverSession) Run(t *testing.T, suite scenario.Suite) {
 // claimedRegressions has the full subtest name of each regression whose scenario a session has.
 var claimedRegressions sync.Map
 
-// Start implements [session].
-func (s *driverSession) Start(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string) {
+// start starts the runs of the suites, and has the package's regressions for them as subtests of t. parentOf returns
+// the name of the test whose subtests are the scenarios of a suite.
+func (s *driverSession) start(t *testing.T, suites []scenario.Suite, parentOf func(suite string) string) {
 	t.Helper()
 	regressions := s.regressions(t, suites, parentOf)
 	s.enqueue(slices.Concat(regressions, subtestsOf(suites, parentOf)))
@@ -212,6 +239,9 @@ func (s *driverSession) runTask(t *testing.T, task driver.Task) {
 
 // End implements [session].
 func (s *driverSession) End(t *testing.T) {
+	if isOn("test.failfast") && t.Failed() { // Package testing has skipped the remaining subtests.
+		s.driver.FailFast()
+	}
 	s.queue.running.Wait()
 	s.stopProgress()
 	if flags.Schedule != "" && !s.hasRunSchedule {

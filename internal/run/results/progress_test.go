@@ -85,6 +85,7 @@ func TestAnnouncementLeavesTheDetailsToTheSummary(t *testing.T) {
 	}})
 	require.Equal(t, `failed: s/A, seed 1: Exit
      the observation
+     a cause
    report: /report.md
    replay: again
 `, news.String())

@@ -106,14 +106,22 @@ func (w Worker) runVariations(job Job, yield func(Answer) bool) {
 
 // runVariation runs the job's first variation.
 func (w Worker) runVariation(job Job, quota Quota) Answer {
-	if job.Horizon > 0 && w.Scenario.Vary != nil {
-		short := w
-		short.horizon = job.Horizon
-		if r := short.Execute(job.Options, job.First, withoutContents).Run; r.Failure == nil && r.NotReached == "" {
-			return Answer{Run: r}
-		}
+	if job.Horizon == 0 || w.Scenario.Vary == nil {
+		return w.runFirstTime(job, job.First, quota)
 	}
-	return w.runFirstTime(job, job.First, quota)
+	cut := w
+	cut.horizon = job.Horizon
+	short := cut.Execute(job.Options, job.First, withoutContents)
+	if short.Run.Failure == nil && short.Run.NotReached == "" {
+		return Answer{Run: short.Run}
+	}
+	whole := w.runFirstTime(job, job.First, quota) // Only this one can be replayed.
+	if whole.Failure == nil && short.Run.IsViolation() {
+		fact := fmt.Sprintf("the faults of this run stopped at %v. A replay goes on with them, and passes", job.Horizon)
+		short.Run.Failure.Context = append(short.Run.Failure.Context, fact)
+		return short.Answer()
+	}
+	return whole
 }
 
 // tuneGC makes the garbage collector run when the heap is five times what was reachable, unless GOGC is set. A

@@ -91,7 +91,7 @@ func TestWrongArgumentsAreExplained(t *testing.T) {
 		{nil, "expected one directory with your lab, got 0\nusage: raftcheck lab "},
 		{[]string{"testdata/2024", "-part", "E"}, `-part must be A, B, C or D, got "E"`},
 		{[]string{"-part", "A", "testdata/2024", "-run", "reads/"}, "-run reads/ matches no scenario; " +
-			"docs/scenarios.md lists them (-part selects only scenarios from the election and agreement suites)"},
+			"docs/scenarios.md lists them (-part A leaves out the scenarios for later parts and for services)"},
 	} {
 		var stdout, stderr bytes.Buffer
 		require.Equal(t, cli.NotChecked, Main(t.Context(), c.args, &stdout, &stderr))
