@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -106,6 +107,10 @@ type changes struct {
 	made     []atomic.Bool // by the index in [Config.Changes]
 	latest   atomic.Int64  // the time of the latest change, or 0
 	healedAt atomic.Int64  // the time at which the faults stopped, or 0
+
+	// Some changes only prepare their effect. These maps have the same indexes as made.
+	awaitsSave sync.Map // has a key for each crash whose save has not come
+	duplicated sync.Map // has the ID of each message that should arrive twice
 }
 
 // isChanged reports whether a change was made.
@@ -149,7 +154,7 @@ func (s *Sim) makeChange(i int, c Change) {
 		if c.detail == "" {
 			in.Crash()
 		} else {
-			n.storage.setCrashPoint(1, c.detail == "before", func() { in.Crash() })
+			s.crashAtNextSave(i, c, in)
 		}
 	case "restart":
 		in.Crash()
@@ -159,6 +164,18 @@ func (s *Sim) makeChange(i int, c Change) {
 			s.Boot(n.number)
 		}
 	}
+}
+
+// crashAtNextSave sets the crash point of the i-th change.
+func (s *Sim) crashAtNextSave(i int, c Change, in *Instance) {
+	s.changes.awaitsSave.Store(i, true)
+	s.nodes[c.from].storage.setCrashPoint(1, c.detail == "before", func() {
+		crashed := in.Crash()
+		if crashed && !s.HasEnded() {
+			s.changes.awaitsSave.Delete(i)
+			s.changes.latest.Store(int64(s.Now()))
+		}
+	})
 }
 
 // changeMessage is [labrpc.Config.Change]. A cut lasts until the faults stop, even if the scenario restores the link.
@@ -178,6 +195,9 @@ func (s *Sim) changeMessage(from, to int, m *trace.Message) (delivery labrpc.Del
 			if s.changeAppliesTo(c, m) {
 				s.recordChange(i)
 				s.CountFault()
+				if len(c.delivery) > 1 {
+					s.changes.duplicated.Store(i, m.ID)
+				}
 				delivery = c.delivery
 				changed = true
 			}
@@ -188,10 +208,6 @@ func (s *Sim) changeMessage(from, to int, m *trace.Message) (delivery labrpc.Del
 
 // changeAppliesTo reports whether a "lose" or "deliver" change applies to a message that is now sent on its link.
 func (s *Sim) changeAppliesTo(c Change, m *trace.Message) bool {
-	duplicatesRequest := len(c.delivery) > 1 && m.Request == nil
-	if duplicatesRequest && s.config.Implementation.CallsAtMostOnce {
-		return false
-	}
 	if !c.isAt(s.Now()) {
 		return false
 	}
@@ -242,12 +258,12 @@ func holdsAfterHealing(p outcome.Property) bool {
 	return false
 }
 
-// checkChanges replaces the result if a change was not made.
+// checkChanges replaces the result if a change did not happen, because the run then says nothing about that change.
 func (s *Sim) checkChanges(r *record.Result) {
 	var facts []string
 	for i, c := range s.config.Changes {
-		if !s.changes.made[i].Load() {
-			facts = append(facts, fmt.Sprintf("%.6fs: %s", c.at.Seconds(), c.text))
+		if why := s.whyNotHappened(i, c, r); why != "" {
+			facts = append(facts, fmt.Sprintf(`"%.6fs: %s" did not happen: %s`, c.at.Seconds(), c.text, why))
 		}
 	}
 	if facts == nil {
@@ -261,4 +277,50 @@ func (s *Sim) checkChanges(r *record.Result) {
 
 	end = fmt.Sprintf("the run ended at %.6fs: %s", r.Virtual.Seconds(), end)
 	r.Failure = &outcome.Failure{Property: outcome.UnmatchedChange, What: facts, Context: []string{end}}
+}
+
+// whyNotHappened says why the i-th change did not happen in a run that has ended. It returns "" if it did.
+func (s *Sim) whyNotHappened(i int, c Change, r *record.Result) string {
+	noun, save := "replica", "save"
+	if s.system.IsSupervised {
+		noun, save = "server", "fsync"
+	}
+	if _, awaitsSave := s.changes.awaitsSave.Load(i); awaitsSave {
+		return fmt.Sprintf("%s %d did not %s again before it went down or the run ended", noun, c.from, save)
+	}
+	if id, isDuplicated := s.changes.duplicated.Load(i); isDuplicated {
+		return s.whyNotDuplicated(c, id.(uint64), r)
+	}
+
+	const hint = "An earlier change may have moved it, and times need all six digits after the decimal point"
+	switch {
+	case s.changes.made[i].Load():
+		return ""
+	case c.at > r.Virtual:
+		return "the run had ended"
+	case c.action == "lose", c.action == "deliver":
+		return "no such message is sent at that time. " + hint
+	case c.action == "skip":
+		return "there is no such fault at that time. " + hint
+	case max(c.from, c.to) >= s.Size():
+		return fmt.Sprintf("there is no %s %d", noun, max(c.from, c.to))
+	}
+	return fmt.Sprintf("%s %d was not running at that time", noun, c.from)
+}
+
+// whyNotDuplicated says so if some copies of a message did not arrive, or returns "". It counts them in the trace,
+// because only the network knows which messages may be duplicated.
+func (s *Sim) whyNotDuplicated(c Change, id uint64, r *record.Result) string {
+	isOther := func(e trace.Event) bool { return e.Message.ID != id }
+	isInTrace := len(slices.DeleteFunc(r.Events(trace.Sent), isOther)) > 0 // A long trace lacks its beginning.
+	arrived := len(slices.DeleteFunc(r.Events(trace.Delivered), isOther))
+	if !isInTrace || arrived >= len(c.delivery) {
+		return ""
+	}
+
+	why := fmt.Sprintf("%d of its %d copies arrived before the run ended", arrived, len(c.delivery))
+	if s.config.Implementation.CallsAtMostOnce && arrived > 0 {
+		why += ". Data on a TCP connection, and the request of a call with CallsAtMostOnce, never arrive twice"
+	}
+	return why
 }

@@ -3,6 +3,7 @@ package sim_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,11 +11,13 @@ import (
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/record"
+	"github.com/raftcheck/raftcheck/internal/selftest/golden"
 	"github.com/raftcheck/raftcheck/internal/sim"
 	"github.com/raftcheck/raftcheck/internal/sim/cluster"
 	"github.com/raftcheck/raftcheck/labrpc"
 	"github.com/raftcheck/raftcheck/labrpc/trace"
 	"github.com/raftcheck/raftcheck/raft"
+	"github.com/raftcheck/raftcheck/raftiface"
 )
 
 func TestMalformedChanges(t *testing.T) {
@@ -95,8 +98,6 @@ func TestChangesOfReplicas(t *testing.T) {
 		"1s: crash 2":                        "halt 2, boot 2, ",
 		"1s: crash 1; 1.5s: restart 1":       "halt 1, boot 1, halt 2, boot 2, ",
 		"0.1s: crash 2 before its next save": "halt 2, boot 2, ",
-		// The crash point ends with its instance.
-		"1.5s: crash 1 after its next save; 1.501s: restart 1": "halt 1, boot 1, halt 2, boot 2, ",
 	} {
 		r, got := runChanged(t, "%s", change), ""
 		require.Nil(t, r.Failure, change)
@@ -111,14 +112,66 @@ func TestChangesOfReplicas(t *testing.T) {
 }
 
 func TestUnmatchedChanges(t *testing.T) {
-	for _, change := range []string{"1.000000s: lose 0->1", "1.000000s: skip crash [2]", "1.000000s: crash 3",
-		"1.000000s: cut 0->9", "0.000000s: restart 2", "99.000000s: crash 0"} {
+	var facts strings.Builder
+	for _, change := range []string{
+		"1s: lose 0->1", "1s: skip crash [2]", "1s: crash 3", "1s: cut 0->9", "0s: restart 2", "99s: crash 0",
+		"1s: crash 2; 1.5s: crash 2",
+		"1.5s: crash 1 after its next save; 1.501s: restart 1", // The crash point ends with its instance.
+	} {
 		f := runChanged(t, "%s", change).Failure
+		require.NotNil(t, f, change)
 		require.Equal(t, outcome.UnmatchedChange, f.Property, change)
-		require.Equal(t, change, f.Facts()[0])
+		require.Len(t, f.What, 1, change)
 		require.Regexp(t, `^the run ended at .*: passed$`, f.Facts()[1])
+		fmt.Fprintln(&facts, f.What[0])
 	}
+	golden.Check(t, facts.String())
 }
+
+// A transport that handles a call at most once cannot deliver its request twice. That does not apply to datagrams.
+func TestDuplicateDespiteCallsAtMostOnce(t *testing.T) {
+	const gossip = "Raft.Gossip"
+	impl := raft.Implementation()
+	impl.CallsAtMostOnce = true
+	var peer raftiface.Peer
+	impl.Make = func(env raftiface.Env) (raftiface.Raft, error) {
+		if env.Me == 0 {
+			peer = env.Peers[1]
+		}
+		r, err := raft.New(env)
+		return &Raft{r}, err
+	}
+	run := func(changes ...sim.Change) *record.Result {
+		config := configFor(impl)
+		config.Changes = changes
+		return cluster.Run(t, config, 0, func(c *Cluster) {
+			c.Commit(3)
+			c.Step()
+			peer.Send(gossip, new(int))
+			c.Sleep(time.Second)
+		})
+	}
+	plain := run()
+	require.Nil(t, plain.Failure)
+	duplicate := func(isIt func(trace.Event) bool) *outcome.Failure {
+		e := eventsOf(plain, trace.Sent, isIt)[0]
+		text := fmt.Sprintf("%v: deliver %d->%d #%016x after 1ms and 9ms", e.At, e.From, e.To, e.Message.ID)
+		changes, err := sim.ParseChanges(text)
+		require.NoError(t, err)
+		return run(changes...).Failure
+	}
+
+	require.Nil(t, duplicate(func(e trace.Event) bool { return e.Message.Method == gossip }))
+	f := duplicate(func(e trace.Event) bool { return e.Message.Method != gossip })
+	require.NotNil(t, f)
+	require.Equal(t, outcome.UnmatchedChange, f.Property)
+	require.Contains(t, f.What[0], "1 of its 2 copies")
+}
+
+// Raft is the reference Raft with a one-way message. Its type has the same name because RPCs use it.
+type Raft struct{ *raft.Raft }
+
+func (*Raft) Gossip(*int) {}
 
 // Each fault has a name that skips it, and no other fault of the same microsecond.
 func TestSkipByName(t *testing.T) {
