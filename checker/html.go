@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -16,9 +17,9 @@ import (
 // maxDrawn is how many operations the visualization shows. The file size is quadratic in that number.
 const maxDrawn = 250
 
-// WriteHTML writes Porcupine's visualization of the history as one HTML file. If the history is illegal or
-// undecided, the visualization shows only the key in question, up to the contradiction. For a long history,
-// it shows only the last operations.
+// WriteHTML writes the verdict and Porcupine's visualization of the history as one HTML file, which opens at the
+// operations that contradict each other. If the history is illegal or undecided, the visualization shows only the key
+// in question, up to the contradiction. For a long history, it shows only the last operations.
 func (r Result) WriteHTML(w io.Writer) error {
 	if r.Verdict == Malformed || r.Verdict == "" {
 		return errors.New("checker: cannot draw the history: " + cmp.Or(r.reason, "it was not checked"))
@@ -53,6 +54,7 @@ func (r Result) WriteHTML(w io.Writer) error {
 		for _, part := range parts {
 			ops := operations(part)
 			for i, op := range part {
+				ops[i].Input = numbered{Input: op.Input, id: op.ID}
 				ops[i].Return = min(ops[i].Return, int64(end+time.Millisecond))
 				if clients[len(clients)-1] > maxDrawn { // Porcupine draws a row for every ID up to the highest.
 					ops[i].ClientId = slices.Index(clients, op.Client)
@@ -63,11 +65,14 @@ func (r Result) WriteHTML(w io.Writer) error {
 		}
 		return all
 	}
+	step := m.Step
+	m.Step = func(state, in, out any) (bool, any) { return step(state, in.(numbered).Input, out) }
 	m.DescribeOperation = func(in, out any) string {
+		op := in.(numbered)
 		if out == nil {
-			return in.(Input).String() + ", outcome unknown"
+			return fmt.Sprintf("#%d %s, outcome unknown", op.id, op.Input)
 		}
-		return in.(Input).String() + " " + out.(Output).describe(in.(Input))
+		return fmt.Sprintf("#%d %s %s", op.id, op.Input, out.(Output).describe(op.Input))
 	}
 	// Porcupine inserts states and metadata as raw HTML, and the history may be untrusted, so they are escaped.
 	m.DescribeState = func(state any) string {
@@ -79,8 +84,18 @@ func (r Result) WriteHTML(w io.Writer) error {
 	limited, _ := budget{steps: math.MaxInt, memory: 64 << 20}.limit(m, len(h))
 	_, info := porcupine.CheckOperationsVerbose(limited, nil, 2*time.Second)
 	info.AddAnnotations(notes)
-	if err := porcupine.Visualize(m, info, w); err != nil {
+	var page strings.Builder
+	if err := porcupine.Visualize(m, info, &page); err != nil {
+		return fmt.Errorf("checker: draw the history: %w", err)
+	}
+	if _, err := io.WriteString(w, r.addVerdict(page.String())); err != nil {
 		return fmt.Errorf("checker: draw the history: %w", err)
 	}
 	return nil
+}
+
+// A numbered input lets the visualization label an operation with the ID that the verdict names.
+type numbered struct {
+	Input
+	id int
 }
