@@ -69,6 +69,7 @@ const verdictStyle = `<style>
 #verdict button:disabled { cursor: default; }
 #verdict span { display: block; min-width: 3px; height: 6px; margin-top: 3px; background: #c2293a; }
 #legend { position: static; margin-top: 16px; overflow-x: auto; }
+#legend svg { overflow: visible; }
 #canvas { margin-top: 0; overflow-x: auto; }
 .history-rect.conflict { fill: #ffb3ba; stroke: #c2293a; }
 </style>`
