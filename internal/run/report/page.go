@@ -28,8 +28,9 @@ var assets embed.FS
 
 // scripts lists the page's JavaScript files. Each may use the ones before it.
 var scripts = []string{
-	"format.js", "model.js", "state.js", "focus.js", "axis.js", "layout.js", "view.js", "paint.js", "arrows.js",
-	"rails.js", "overview.js", "pick.js", "panel.js", "timeline.js", "run.js", "whatif.js", "store.js", "results.js",
+	"format.js", "flights.js", "model.js", "state.js", "focus.js", "axis.js", "layout.js", "view.js", "paint.js",
+	"arrows.js", "rails.js", "output.js", "overview.js", "pick.js", "steps.js", "address.js", "panel.js", "search.js",
+	"timeline.js", "run.js", "whatif.js", "store.js", "results.js",
 }
 
 const (
@@ -46,7 +47,7 @@ type page struct {
 	Origins  []results.Origin  `json:"origins"`
 	Began    time.Time         `json:"began"`
 	Ended    time.Time         `json:"ended"`
-	Groups   []results.Group   `json:"groups"`
+	Groups   []group           `json:"groups"`
 	Problems []results.Problem `json:"problems"`
 	Notes    []string          `json:"notes"`
 	Rows     []*results.Row    `json:"rows"`
@@ -54,17 +55,29 @@ type page struct {
 	// Timelines has the path of the report of each run with a timeline. If the driver found a
 	// smaller run that fails in the same way, that one follows with the same path.
 	Timelines []string `json:"timelines"`
-	Served    bool     `json:"served"` // by a [Server]
+	// Claims has the claim of each scenario with a timeline, by the path of its report.
+	Claims map[string]string `json:"claims"`
+	Served bool              `json:"served"` // by a [Server]
 
 	// These slices are parallel to Timelines. runs may be shorter, because a [Server] produces the rest on demand.
 	runs    []string // compressed run files
 	replays []string // replay commands
 }
 
+// A group adds the facts that a terminal has no room for.
+type group struct {
+	results.Group
+	AllFacts []string `json:"all_facts"` // of the first run
+}
+
 func newPage(r *results.Results) (*page, error) {
 	p := &page{
 		Verdict: r.Verdict(), Summary: r.Summary(), Origins: r.Origins, Began: r.Began, Ended: r.Ended,
-		Groups: r.Groups(), Problems: r.Gaps(), Notes: r.AllNotes(), Rows: r.Rows(), Skipped: r.Skipped,
+		Problems: r.Gaps(), Notes: r.AllNotes(), Rows: r.Rows(), Skipped: r.Skipped,
+	}
+	for _, g := range r.Groups() {
+		failure := g.Runs[0].Failure
+		p.Groups = append(p.Groups, group{Group: g, AllFacts: slices.Concat(failure.Facts(), failure.Path.Lines())})
 	}
 	return p, p.addTimelines(r)
 }
@@ -110,6 +123,7 @@ func (p *page) reportsByPriority(r *results.Results) (reports []string) {
 // addTimelines adds the runs that have a report, up to maxSize. The first run is added whatever its size.
 func (p *page) addTimelines(r *results.Results) error {
 	reports := p.reportsByPriority(r)
+	p.Claims = map[string]string{}
 	size := 0
 	for i, report := range reports {
 		for _, dir := range []string{"", runfile.ShrunkDir} {
@@ -133,6 +147,9 @@ func (p *page) addTimelines(r *results.Results) error {
 				return nil
 			}
 			p.Timelines = append(p.Timelines, report)
+			if dir == "" { // A shrunk run has the general claim of all schedules.
+				p.Claims[report] = f.Claim
+			}
 			p.runs = append(p.runs, run)
 			p.replays = append(p.replays, f.Replay)
 		}

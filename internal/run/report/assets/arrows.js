@@ -102,7 +102,7 @@ raftcheck.arrows = (() => {
   }
 
   // glyph ends a flight: an arrow head, ✕ for lost, ⊣ for a cut link, ○ for a
-  // replica that is down, ▯ for held back, ×2 for a copy.
+  // replica that is down, ▯ for held back.
   function glyph(scene, flight, p, size = 1) {
     if (flight.how === "open" && p.isStub) return;
     const { ctx } = scene;
@@ -134,14 +134,24 @@ raftcheck.arrows = (() => {
       ctx.stroke();
     }
     ctx.restore();
-    if (flight.how === "deliver" && (flight.copies > 1 || flight.late)) {
-      ctx.font = font(10, 600);
-      ctx.textBaseline = "middle";
-      ctx.fillText(
-        [flight.copies > 1 && `×${flight.copies}`, flight.late && "late"].filter(Boolean).join(" "),
-        p.x1 + 4,
-        p.y1 + (p.y1 > p.y0 ? -8 : 8),
-      );
+  }
+
+  // tags marks the arrivals of late and duplicated messages where there is room, the late ones first.
+  function tags(scene, flights) {
+    if (flights.length > labelsBelow) return;
+    const { ctx, colours } = scene;
+    const unusual = flights.filter((flight) => flight.how === "deliver" && (flight.copies > 1 || flight.late));
+    ctx.font = font(10, 600);
+    ctx.textBaseline = "middle";
+    ctx.fillStyle = colours.warn;
+    for (const flight of unusual.sort((a, b) => b.late - a.late)) {
+      const label = [flight.copies > 1 && `×${flight.copies}`, flight.late && "late"].filter(Boolean).join(" ");
+      const p = ends(scene, flight);
+      const y = p.y1 + (p.y1 > p.y0 ? -8 : 8);
+      const box = { x0: p.x1 + 4, x1: p.x1 + 4 + ctx.measureText(label).width, y0: y - 5, y1: y + 5 };
+      if (!isFree(scene, box)) continue;
+      ctx.fillText(label, box.x0, y);
+      scene.boxes.push({ ...box, isKeptFree: true, item: { flight } });
     }
   }
 
@@ -243,5 +253,5 @@ raftcheck.arrows = (() => {
     return !scene.boxes.some((box) => (box.label || box.isKeptFree) && isCovered(box));
   }
 
-  return { draw, contradiction, labels, ends, inView, visible };
+  return { draw, contradiction, tags, labels, ends, inView, visible };
 })();

@@ -58,11 +58,16 @@ raftcheck.axis = (() => {
       if (within(radius).length <= mostSteps) kept = within(radius);
     const folds = kept
       .slice(1)
-      .map((next, i) => ({ t0: instants[kept[i]], t1: instants[next], instants: next - kept[i] - 1 }))
-      .filter((fold) => fold.instants >= fewestFolded)
-      .map((fold) => ({ ...fold, isLong: fold.t1 - fold.t0 > long }));
+      .map((next, i) => foldOf(instants, instants[kept[i]], instants[next]))
+      .filter((fold) => fold.instants >= fewestFolded);
     return { from: instants[kept[0]], to: instants[kept.at(-1)], folds };
   }
 
-  return { byTime, byOrder, excerpt, resolution };
+  // foldOf returns the fold between two of the instants.
+  function foldOf(instants, t0, t1) {
+    const indexOf = (t) => upTo(instants, t, (instant) => instant);
+    return { t0, t1, instants: indexOf(t1) - indexOf(t0) - 1, isLong: t1 - t0 > long };
+  }
+
+  return { byTime, byOrder, excerpt, foldOf, resolution };
 })();

@@ -6,14 +6,14 @@ raftcheck.focus = (() => {
   const burst = 0.01; // seconds in which several faults count as one
   const mostFaults = 3;
   const mostOperations = 10;
+  const mostLines = 3;
   const start = { t: 0, text: "the run starts" }; // the last progress of a run without any
 
   // ofMessage returns the first message that no correct Raft sends, with those that it contradicts, or undefined.
   function ofMessage(model) {
     const invalid = model.run.messages?.invalid;
     if (!invalid) return undefined;
-    const flightOf = (e) => model.flights.find(({ id }) => id === e.datagram);
-    const mark = (e, sign) => ({ ...e, t: e.at / ns, sign, flight: flightOf(e) });
+    const mark = (e, sign) => ({ ...e, t: e.at / ns, sign, flight: raftcheck.flights.ofEvent(model.flights, e) });
     const messages = [...invalid.against.map((e) => mark(e, "◆")), mark(invalid.event, "▶")];
     const flights = messages.flatMap(({ flight }) => exchange(model, flight));
     const times = [...messages.map((e) => e.t), ...flights.flatMap(timesOf)];
@@ -142,12 +142,16 @@ raftcheck.focus = (() => {
     return [...times.slice(-mostFaults), ...(delay ? [(delay.since ?? 0) / ns, delay.t] : [])];
   }
 
-  // withContext adds what the failure needs, and the last faults and the last election between some times.
+  // withContext adds what the failure needs, and the last faults and the last election between some times. For
+  // a whole program it adds the last printed lines, which are often the only view of its inside.
   function withContext(model, times) {
     const [from, to] = [Math.min(...times), Math.max(...times)];
     const elected = leaders(model).filter(({ t0 }) => t0 > from && t0 < to);
     const faults = bursts(model, from, to).slice(-mostFaults);
-    return [...times, ...needed(model), ...faults, ...elected.slice(-1).map(({ t0 }) => t0)];
+    const isLine = ({ kind, t }) => model.run.is_program && kind === "log" && t > from && t < to;
+    const lines = model.events.filter(isLine).slice(-mostLines);
+    const others = [...lines.map(({ t }) => t), ...elected.slice(-1).map(({ t0 }) => t0)];
+    return [...times, ...needed(model), ...faults, ...others];
   }
 
   return { ofMessage, ofMoment, ofProgress };

@@ -35,6 +35,11 @@ raftcheck.format = (() => {
     return e;
   }
 
+  // linkTimes replaces the times in a text by what link returns for their seconds and their words. Reports write
+  // times with six decimals, and durations with fewer.
+  const linkTimes = (text, link) =>
+    text.split(/\b(\d+\.\d{6}s)\b/).map((part, i) => (i % 2 ? link(parseFloat(part), part) : part));
+
   // code shows a command. Lines break between its words, and not after the hyphen of a flag.
   const code = (text) =>
     el(
@@ -67,5 +72,5 @@ raftcheck.format = (() => {
     return el("p", { class: "command" }, "Replay:", words, copy);
   }
 
-  return { ns, seconds, span, count, plural, el, code, command };
+  return { ns, seconds, span, count, plural, el, linkTimes, code, command };
 })();

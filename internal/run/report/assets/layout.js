@@ -8,13 +8,15 @@ raftcheck.layout = (() => {
   const axis = flags + 18;
   const faultRow = 15;
   const faultRows = 2;
+  const strip = 13; // of a rail, for marks with a line of small text
   const gaps = { least: 20, most: 84, overview: 12 }; // between two replicas, where the messages are
 
   // make returns a layout that is at most room pixels high, unless its replicas would be too close.
   function make(model, shown, room, isOverview) {
     const hasLog = !isOverview && shown.kinds.has("log") && model.marks.flat().some((mark) => mark.index);
-    const rail = { cut: 4, role: 20, log: hasLog ? 13 : 0 }; // the parts of a replica's rail
-    const railHeight = rail.cut + rail.role + rail.log;
+    const hasOutput = shown.kinds.has("output") && model.lines.some((lines) => lines.length > 0);
+    const rail = { cut: 4, role: 20, log: hasLog ? strip : 0, output: hasOutput ? strip : 0 }; // from top to bottom
+    const railHeight = rail.cut + rail.role + rail.log + rail.output;
     const layout = { gutter, flags, axis, rail, railHeight, faultRow, faults: axis, lanes: [], groups: [] };
     let y = axis + (shown.kinds.has("faults") ? faultRows * faultRow : 0);
     const visible = [...Array(model.replicas).keys()].filter((i) => shown.replicas.has(i));

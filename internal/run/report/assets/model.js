@@ -4,7 +4,7 @@
 // seconds since the start. The other fields of events are those of run.json: see
 // package runfile.
 raftcheck.model = (() => {
-  const { ns, seconds, span } = raftcheck.format;
+  const { ns } = raftcheck.format;
 
   // group says which filter an event belongs to.
   const group = {
@@ -46,14 +46,16 @@ raftcheck.model = (() => {
       noun: nodeNoun(run),
       faults: ofKind("fault").map(({ t, text, skip, needed }) => ({ t, text, skip, needed })),
       delay: ofKind("stall").find((e) => e.needed),
-      flights: flights(events),
+      flights: raftcheck.flights.of(events),
       marks: perReplica(run.replicas, ofKind(...marked)),
+      lines: perReplica(run.replicas, ofKind("log")),
     };
     const groups = new Map((run.groups || []).flatMap((replicas, g) => replicas.map((i) => [i, g])));
     model.group = (i) => groups.get(i); // undefined if the run has only one
     model.name = (i) => `${model.noun} ${i}` + (groups.has(i) ? ` of group ${groups.get(i)}` : "");
     model.end = Math.max(1e-3, run.numbers.virtual_ns / ns, model.faults.at(-1)?.t ?? 0, (run.moment?.at ?? 0) / ns);
-    model.showsRoles = events.some((e) => e.kind === "state" || e.raft);
+    model.showsStates = events.some((e) => e.kind === "state");
+    model.showsRoles = model.showsStates || events.some((e) => e.raft);
     model.roles = raftcheck.state.roles(model);
     model.cuts = cuts(run.replicas, ofKind("link"), model.end);
     model.operations = operations(run, events, model.end);
@@ -70,58 +72,6 @@ raftcheck.model = (() => {
     const lists = Array.from({ length: n }, () => []);
     for (const e of events) if (e.from >= 0 && e.from < n) lists[e.from].push(e);
     return lists;
-  }
-
-  // flights are the copies of messages, from send to whatever became of them.
-  function flights(events) {
-    const sent = new Map();
-    const all = [];
-    for (const e of events) {
-      if (!e.datagram) continue;
-      if (e.kind === "send") {
-        sent.set(e.datagram, { send: e, ends: [], held: [] });
-        continue;
-      }
-      const message = sent.get(e.datagram);
-      if (!message) continue; // its beginning was left out
-      (e.kind === "held" ? message.held : message.ends).push(e);
-    }
-    for (const { send, ends, held } of sent.values()) {
-      const copies = ends.filter((e) => e.kind === "deliver").length;
-      const base = {
-        from: send.from,
-        to: send.to,
-        t0: send.t,
-        method: send.text || "",
-        kind: send.raft?.kind,
-        reply: !!send.reply,
-        size: send.size || 0,
-        name: nameOf(send),
-        content: send.content || "",
-        id: send.datagram,
-        copies,
-        group: send.reply ? "replies" : "requests",
-      };
-      if (ends.length === 0)
-        all.push({ ...base, t1: held.length ? held[0].t : send.t, how: held.length ? "held" : "open", copy: 1 });
-      ends.forEach((e, i) => all.push({ ...base, t1: e.t, how: e.kind, copy: i + 1, held: held[i] && held[i].t }));
-    }
-    all.sort((a, b) => a.t0 - b.t0);
-    markLate(all);
-    return all;
-  }
-
-  // nameOf returns the label of a message. The method says less than the content, and may be the same for all kinds.
-  const nameOf = ({ short, text = "", reply }) => short || text.replace(/^\S*\./, "") + (reply ? " reply" : "");
-
-  // markLate marks what took much longer than usual.
-  function markLate(all) {
-    const took = all
-      .filter((flight) => flight.how === "deliver")
-      .map((flight) => flight.t1 - flight.t0)
-      .sort((a, b) => a - b);
-    const limit = Math.max(0.05, 4 * (took[took.length >> 1] || 0));
-    for (const flight of all) flight.late = flight.how === "deliver" && flight.t1 - flight.t0 > limit;
   }
 
   // cuts are the stretches in which links of a replica let nothing through.
@@ -211,7 +161,7 @@ raftcheck.model = (() => {
       const filter = e.reply ? "replies" : group[e.kind] || "states";
       const groups = [...new Set([e.from, e.to].map(model.group))].filter((g) => g !== undefined).map((g) => ` g${g}`);
       const who = (e.to >= 0 ? `${e.from} → ${e.to}` : String(e.from)) + groups.join("");
-      const text = `${verbs[e.kind] ?? e.kind} ${e.datagram ? nameOf(e) : e.text || ""}`.trim();
+      const text = `${verbs[e.kind] ?? e.kind} ${e.datagram ? summaryOf(model, e) : e.text || ""}`.trim();
       const lane = e.kind === "deliver" || e.kind === "down" ? e.to : e.from;
       const lanes = e.to >= 0 ? [e.from, e.to] : [e.from];
       all.push({ t: e.t, lane, lanes, group: filter, who, text, content: e.content, event: e });
@@ -223,7 +173,13 @@ raftcheck.model = (() => {
       all.push({ ...step, t: op.t0, text: "calls " + op.input });
       if (op.outcome === "done") all.push({ ...step, t: op.t1, text: `${op.input} ${op.answer}` });
     }
-    return all.sort((a, b) => a.t - b.t);
+    return all.sort((a, b) => a.t - b.t).map((step, i) => ({ ...step, key: `event,${i}` }));
+  }
+
+  // summaryOf names a message. The name of a packet that was not decoded is only a port, so its first bytes follow.
+  function summaryOf({ run }, e) {
+    const name = raftcheck.flights.nameOf(e);
+    return run.is_program && !e.short && e.content ? `${name} ${e.content}` : name;
   }
 
   const verbs = {
@@ -244,25 +200,6 @@ raftcheck.model = (() => {
     store: "store:",
   };
 
-  // describeFlight says in lines what became of a message.
-  function describeFlight(flight, noun) {
-    const kind = flight.kind ?? flight.method;
-    const delivery = {
-      deliver: `arrived at ${seconds(flight.t1)}, ${span(flight.t1 - flight.t0)} later`,
-      lost: "lost in transit",
-      cut: `dropped by a partition at ${seconds(flight.t1)}`,
-      down: `found ${noun} ${flight.to} down at ${seconds(flight.t1)}`,
-      held: `held back since ${seconds(flight.t1)}`,
-      open: "still in flight at the end",
-    }[flight.how];
-    const lines = [`sent at ${seconds(flight.t0)}, ${delivery}`];
-    if (flight.late) lines.push("late: much slower than most");
-    if (flight.copies > 1) lines.push(`duplicated: this is copy ${flight.copy} of ${flight.copies}`);
-    if (flight.held && flight.how !== "held") lines.push(`was held back from ${seconds(flight.held)}`);
-    lines.push(`${kind}, ${flight.size} bytes, message ${flight.id}`);
-    return lines;
-  }
-
   // upTo returns how many of a list sorted by key come before a value.
   function upTo(list, value, key) {
     let low = 0;
@@ -275,5 +212,5 @@ raftcheck.model = (() => {
     return low;
   }
 
-  return { build, nodeNoun, describeFlight, upTo };
+  return { build, nodeNoun, upTo };
 })();

@@ -49,10 +49,12 @@ raftcheck.paint = (() => {
     else clients(scene);
     const flights = raftcheck.arrows.draw(scene);
     raftcheck.rails.draw(scene);
+    raftcheck.output.draw(scene);
     raftcheck.rails.flags(scene);
     raftcheck.rails.selection(scene);
     raftcheck.rails.delay(scene);
     raftcheck.arrows.contradiction(scene);
+    raftcheck.arrows.tags(scene, flights);
     raftcheck.arrows.labels(scene, flights);
     raftcheck.rails.facts(scene);
     ctx.restore();

@@ -1,7 +1,7 @@
 "use strict";
 // The text around the timeline: why the run failed, what is selected, and what happened around it.
 raftcheck.panel = (() => {
-  const { el, seconds, span, count, plural, command } = raftcheck.format;
+  const { el, seconds, span, count, plural, linkTimes, command } = raftcheck.format;
   const before = 6;
   const after = 14; // events listed around the one in question
 
@@ -36,8 +36,8 @@ raftcheck.panel = (() => {
 
   function wordsOf(model, { t, lane, who, text, operation, event }, flight) {
     if (flight || operation) return raftcheck.pick.words({ flight, operation }, model);
-    const isOfReplica = event ? event.from >= 0 : lane >= 0;
-    return { title: `${isOfReplica ? model.noun + " " : ""}${who} ${text}`, lines: [`at ${seconds(t)}`] };
+    const isOfReplica = who && (event ? event.from >= 0 : lane >= 0);
+    return { title: [isOfReplica && model.noun, who, text].filter(Boolean).join(" "), lines: [`at ${seconds(t)}`] };
   }
 
   // events returns the list of the events around a time. A click on one calls select.
@@ -50,7 +50,8 @@ raftcheck.panel = (() => {
       const rows = [];
       for (let i = at - 1; i >= 0 && rows.length < before; i--) if (isShown(model.steps[i])) rows.unshift(i);
       const most = rows.length + 1 + after;
-      for (let i = at; i < model.steps.length && rows.length < most; i++) if (isShown(model.steps[i])) rows.push(i);
+      for (let i = at; i < model.steps.length && rows.length < most; i++)
+        if (i === index || isShown(model.steps[i])) rows.push(i);
       const key = rows.join() + ":" + index;
       if (key === last) return;
       last = key;
@@ -72,11 +73,27 @@ raftcheck.panel = (() => {
     return { element: list, around };
   }
 
+  // withLinks returns a text whose times lead to their events in a timeline. The text may be about one event.
+  function withLinks({ model, jumpTo }, text, about) {
+    return linkTimes(text, (t, words) => {
+      function onclick(e) {
+        if (e.ctrlKey || e.metaKey || e.shiftKey) return; // The browser opens the address elsewhere.
+        e.preventDefault();
+        jumpTo(raftcheck.steps.ofTime(model, t, about));
+      }
+      const href = raftcheck.address.ofTime(raftcheck.address.run(), t);
+      return raftcheck.steps.isInRun(model, t) ? el("a", { href, onclick }, words) : words;
+    });
+  }
+
   // explain says why the run of a timeline failed, with buttons that select the events. The likely causes come before
   // long lists, so that they are on the first screen.
-  function explain({ model, goToItem }) {
+  function explain(timeline) {
+    const { model } = timeline;
     const { failure } = model.run;
-    const link = (item, ...text) => el("li", {}, el("button", { type: "button", onclick: () => goToItem(item) }, text));
+    const select = (item) => () => timeline.jumpTo(raftcheck.steps.ofItem(model, item));
+    const link = (item, ...text) => el("li", {}, el("button", { type: "button", onclick: select(item) }, text));
+    const facts = (all, style) => all.map((fact) => el("p", { class: style }, withLinks(timeline, fact)));
     const title = failure ? [failure.property, failure.anomaly].filter(Boolean).join(": ") : "Passed";
     const parts = [el("h1", { class: failure ? "bad" : "ok" }, title)];
     if (failure) {
@@ -99,9 +116,8 @@ raftcheck.panel = (() => {
       const { rule, facts: reasons, messages } = model.wrong;
       const isExplained = failure && [...failure.what, ...failure.causes].includes(reasons[0]);
       if (!isExplained) parts.push(el("p", {}, `First invalid message: ${rule}`), facts(reasons));
-      const item = (e) => (e.flight ? { flight: e.flight } : { fact: { ...e, replica: e.from } });
       const label = (e) => `${e.sign} ${seconds(e.t)} ${e.from} → ${e.to} ${e.short || e.text || ""}`;
-      const links = messages.map((e) => link(item(e), label(e)));
+      const links = messages.map((message) => link({ message }, label(message)));
       parts.push(el("ol", { class: "facts" }, links));
     }
     parts.push(facts(failure?.context ?? []));
@@ -109,7 +125,16 @@ raftcheck.panel = (() => {
     return el("section", { class: failure ? "card cause" : "card cause passed" }, parts);
   }
 
-  const facts = (all, style) => all.map((fact) => el("p", { class: style }, fact));
+  // incomplete says what a run lacks because it was not replayed, and how to get it. Otherwise it shows nothing.
+  function incomplete(run) {
+    if (!raftcheck.flights.lackContents(run)) return "";
+    const isOfHistory = run.is_service && run.failure?.property === "Linearizability";
+    const text =
+      `To save time, this run was not replayed. So it lacks the contents of messages` +
+      `${isOfHistory ? " and the log positions of operations" : ""}. raftcheck report -serve shows them here, and ` +
+      "this command writes them to a new report.md and trace.txt.";
+    return el("section", { class: "card incomplete" }, el("p", {}, text), command(run.replay));
+  }
 
   // whatHappened returns the observations of a failure. Items are those that have a number in the timeline.
   function whatHappened({ run, moment, operations, name }) {
@@ -132,12 +157,13 @@ raftcheck.panel = (() => {
   }
 
   // numbers says how much the run has, what raftcheck understood, and what the page left out.
-  function numbers({ run: { numbers, messages, dropped }, operations, end }) {
+  function numbers({ run, end }) {
+    const { numbers, messages, dropped } = run;
     const figures = [
       `${span(end)} of virtual time`,
       plural(numbers.events, "event"),
       plural(numbers.messages, "request"),
-      plural(operations.length, "client operation"),
+      countOperations(run),
     ];
     return el(
       "p",
@@ -146,6 +172,13 @@ raftcheck.panel = (() => {
       dropped > 0 && el("b", {}, `${plural(dropped, "event")} omitted. `),
       messages && !messages.invalid && understood(messages),
     );
+  }
+
+  function countOperations({ operations, numbers: { judged }, failure }) {
+    const all = plural(operations.length, "client operation");
+    if (judged >= operations.length) return all;
+    const why = failure?.property === "Linearizability" ? " until a key failed" : "";
+    return `${all}, of which ${count(judged)} ${judged === 1 ? "was" : "were"} checked for linearizability${why}`;
   }
 
   function understood({ read, sent }) {
@@ -168,6 +201,7 @@ raftcheck.panel = (() => {
       ["▲", "command accepted, with its index"],
       ["●", "applied"],
       ["■", "snapshot"],
+      ["▏", "a printed line"],
       ["◆", "fault (the red ones suffice to cause the failure); on an operation, when it was first applied"],
       ["①", "facts that contradict each other"],
       ["⁘", "when zoomed out, the start of each operation: failed (no effect), unknown, or answered"],
@@ -175,10 +209,10 @@ raftcheck.panel = (() => {
       ["◆", "a message that contradicts the first invalid message"],
     ];
     const keys =
-      "Keys on the timeline: ← → pan, ↑ ↓ zoom, n and p next and previous event, w the first invalid message, " +
-      "m the failure or the last progress, t by time or by order, 0 the whole run, " +
-      "Home and End, Page Up and Page Down, Escape. " +
-      "Drag to pan. Hold Ctrl and scroll to zoom.";
+      "Keys: n and p next and previous event, / find events or go to a time, w the first invalid message, " +
+      "m the failure or the last progress, t by time or by order, 0 the whole run, + and − zoom, Escape. " +
+      "On the timeline also ← → pan, ↑ ↓ zoom, Home and End, Page Up and Page Down. " +
+      "Drag to pan. Hold Ctrl and scroll to zoom. The address of the page holds the view and the selection.";
     const list = items.map(([sign, text]) => el("li", {}, el("b", {}, sign), " ", text));
     return el(
       "details",
@@ -189,5 +223,5 @@ raftcheck.panel = (() => {
     );
   }
 
-  return { selection, events, explain, about, legend };
+  return { selection, events, withLinks, explain, incomplete, about, legend };
 })();

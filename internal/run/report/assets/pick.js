@@ -38,7 +38,7 @@ raftcheck.pick = (() => {
     if (flight) {
       return {
         title: `${model.name(flight.from)} → ${flight.to}: ${flight.name}`,
-        lines: raftcheck.model.describeFlight(flight, model.noun),
+        lines: raftcheck.flights.describe(flight, model.noun),
         content: flight.content,
       };
     }
@@ -71,6 +71,7 @@ raftcheck.pick = (() => {
       snapshot: "takes a snapshot",
       install: "installs a",
       stall: "is delayed:",
+      log: "prints:",
     }[mark.kind];
     return { title: `${model.name(item.replica)} ${verb} ${mark.text || ""}`.trim(), lines: [`at ${seconds(mark.t)}`] };
   }

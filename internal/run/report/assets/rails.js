@@ -9,7 +9,7 @@ raftcheck.rails = (() => {
 
   function draw(scene) {
     scene.layout.lanes.forEach((lane, i) => {
-      cutBands(scene, lane, scene.model.cuts[i]);
+      cutBands(scene, lane, i);
       roleBands(scene, lane, i);
       log(scene, lane, i);
     });
@@ -38,16 +38,17 @@ raftcheck.rails = (() => {
     return hatch.fill;
   }
 
-  function cutBands(scene, lane, list) {
+  function cutBands(scene, lane, replica) {
     const { ctx, colours, layout } = scene;
-    bands(scene, list, (band, x0, x1) => {
+    bands(scene, scene.model.cuts[replica], (band, x0, x1) => {
+      const item = { cut: band, replica };
       const y = lane.top;
       const h = layout.rail.cut;
       ctx.fillStyle = colours.warn;
       ctx.globalAlpha = band.full ? 0.8 : 0.4;
       ctx.fillRect(x0, y, x1 - x0, h - 1);
       ctx.globalAlpha = 1;
-      scene.boxes.push({ x0, x1, y0: y - 2, y1: y + h, item: { cut: band } });
+      scene.boxes.push({ x0, x1, y0: y - 2, y1: y + h, item });
       ctx.font = font(10);
       ctx.textBaseline = "middle";
       const room = Math.min(x1 - x0 - 8, ctx.measureText(band.text).width);
@@ -56,7 +57,7 @@ raftcheck.rails = (() => {
       ctx.fillRect(x0 + 3, y - 11, room + 2, 11);
       ctx.fillStyle = colours.warn;
       text(ctx, band.text, x0 + 4, y - 5, room + 1);
-      scene.boxes.push({ x0, x1: x0 + room + 4, y0: y - 11, y1: y, label: band.text, item: { cut: band } });
+      scene.boxes.push({ x0, x1: x0 + room + 4, y0: y - 11, y1: y, label: band.text, item });
     });
   }
 
@@ -345,7 +346,8 @@ raftcheck.rails = (() => {
       text(ctx, `${scene.model.noun} ${i}`, 10, lane.top + layout.rail.cut + layout.rail.role / 2 + 1, 90);
       ctx.fillStyle = colours.muted;
       ctx.font = font(10);
-      if (layout.rail.log > 0) text(ctx, "log", 10, lane.bottom - 6, 70);
+      if (layout.rail.log > 0) text(ctx, "log", 10, lane.bottom - layout.rail.output - 6, 70);
+      if (layout.rail.output > 0) text(ctx, "output", 10, lane.bottom - 6, 70);
     });
   }
 

@@ -1,7 +1,10 @@
 "use strict";
 // The state of the replicas at a time, as far as their messages and the results of their methods show it.
+// Nothing shows a whole log, so it is pieced together from messages as if the replica were correct. The table marks
+// what a bug may have changed unseen.
 raftcheck.state = (() => {
   const { el, seconds } = raftcheck.format;
+  const maxParts = 4; // of a log in the table
 
   // at returns the states after all events up to a time. A log has the terms by index, with holes for unknown entries.
   // It calls visit after each event, with the state of its replica.
@@ -14,11 +17,12 @@ raftcheck.state = (() => {
       if (!replica) continue;
       switch (e.kind) {
         case "boot":
-          Object.assign(replica, { commit: 0, offered: 0, applied: 0 });
+          Object.assign(replica, { commit: 0, offered: 0, applied: 0, hasShownTerm: false });
           replica.role = model.showsRoles ? "follower" : "running";
           break;
         case "halt":
           replica.role = "down";
+          replica.confirmed = 0;
           break;
         case "wiped":
           all[e.from] = { ...blank(), role: "down" };
@@ -28,6 +32,7 @@ raftcheck.state = (() => {
           break;
         case "start":
           put(replica.log, e.index, e.term);
+          replica.confirmed = e.index;
           break;
         case "apply":
         case "members":
@@ -39,11 +44,10 @@ raftcheck.state = (() => {
           enter(replica, e.term || 0, e.leader ? "leader" : replica.role === "leader" && "follower");
           break;
         case "deliver":
-          if (e.raft?.kind === "AppendEntries")
-            Object.assign(all[e.to], { offered: e.raft.commit || 0, leaderTerm: e.raft.term });
+          if (e.raft && all[e.to]) receive(all[e.to], e.raft);
           break;
         case "send":
-          if (e.raft && e.raft.term >= replica.term && replica.role !== "down") {
+          if (e.raft && isCurrent(replica, e.raft)) {
             send(replica, e, leaderLogs, `${model.group(e.from)} ${e.raft.term}`);
           }
       }
@@ -71,10 +75,31 @@ raftcheck.state = (() => {
   // roleName returns the name of a role. Only messages tell a follower from a candidate.
   const roleName = (model, role) => (role === "follower" && !areMessagesRead(model) ? "not leader" : role);
 
-  // blank returns a replica of which nothing is known. offered and leaderTerm will be the commit index and the term
-  // of the last entries that it got.
+  // blank returns a replica of which nothing is known.
   function blank() {
-    return { role: "", term: 0, votes: new Set(), log: [], commit: 0, offered: 0, applied: 0, lines: [] };
+    return {
+      role: "",
+      term: 0,
+      hasShownTerm: false, // since it started
+      votes: new Set(),
+      log: [],
+      confirmed: 0, // the last index that it has shown to have since it last crashed or got entries
+      commit: 0,
+      offered: 0, // the commit index of the last entries that it got
+      leaderTerm: undefined, // and their term
+      applied: 0,
+      lines: [],
+    };
+  }
+
+  // isCurrent reports whether a message shows the present state of its sender. A goroutine may send one of an old term,
+  // but a lower term after a restart means that the replica has lost its term.
+  const isCurrent = (replica, { term }) =>
+    replica.role !== "down" && (term >= replica.term || (term > 0 && !replica.hasShownTerm));
+
+  function receive(replica, { kind, term, commit = 0 }) {
+    if (senders[kind] === "leader") replica.confirmed = 0;
+    if (kind === "AppendEntries") Object.assign(replica, { offered: commit, leaderTerm: term });
   }
 
   // senders has the role that sends a kind of message.
@@ -96,6 +121,7 @@ raftcheck.state = (() => {
     }
     put(replica.log, entry.index, entry.term);
     terms.forEach((entryTerm, i) => put(replica.log, entry.index + 1 + i, entryTerm));
+    replica.confirmed = Math.max(replica.confirmed, entry.index + terms.length, acknowledged);
     if (kind === "AppendEntries") leaderLogs.set(key, replica.log);
     replica.commit = Math.max(replica.commit, commit, Math.min(replica.offered, acknowledged));
     // Up to the index that a follower acknowledges, it has the log of the leader.
@@ -108,6 +134,7 @@ raftcheck.state = (() => {
     if (term !== replica.term)
       Object.assign(replica, { term, role: "follower", votes: new Set(), log: replica.log.slice() });
     replica.role = role || replica.role;
+    replica.hasShownTerm = true;
   }
 
   // put sets an entry. If it replaces another one, the entries after it are deleted.
@@ -117,17 +144,24 @@ raftcheck.state = (() => {
     log[index] = term;
   }
 
-  // describe returns the end of a log, such as "1–3: T1, 4: T2".
-  function describe(log) {
+  const assumed = (text) => el("span", { class: "assumed" }, `${text}?`);
+
+  // describeLog returns the end of a replica's log, such as "1–3: T1, 4: T2?".
+  function describeLog({ log, confirmed }) {
     const parts = [];
     log.forEach((term, i) => {
-      if (log[i - 1] === term) parts.at(-1).to = i;
+      if (log[i - 1] === term && i !== confirmed + 1) parts.at(-1).to = i;
       else parts.push({ from: i, to: i, term });
     });
     const text = ({ from, to, term }) => `${from}${to > from ? "–" + to : ""}: T${term}`;
-    const shown = parts.slice(-4).map((part, i) => [i > 0 && ", ", el("span", {}, text(part))]);
-    return parts.length > 0 && [parts.length > 4 && "… ", shown];
+    const element = (part) => (part.from > confirmed ? assumed(text(part)) : el("span", {}, text(part)));
+    const shown = parts.slice(-maxParts).map((part, i) => [i > 0 && ", ", element(part)]);
+    return parts.length > 0 && [parts.length > maxParts && "… ", shown];
   }
+
+  // describeTerm marks a term from before a restart. GetState would have shown it if it had changed.
+  const describeTerm = (model, { term, hasShownTerm }) =>
+    term > 0 && !hasShownTerm && !model.showsStates ? assumed(term) : term;
 
   function table(model, t) {
     const row = (cell, cells) =>
@@ -137,13 +171,14 @@ raftcheck.state = (() => {
         cells.map((c) => el(cell, {}, c || "–")),
       );
     const areLogsKnown = areMessagesRead(model); // without the messages, overwritten entries would stay
-    const head = [`At ${seconds(t)}`, "Role", "Term", "Voted for", "Log", "Commit", "Applied", "Latest output"];
+    const inferred = ["Log (inferred)", "Commit (inferred)"];
+    const head = [`At ${seconds(t)}`, "Role", "Term", "Voted for", ...inferred, "Applied", "Latest output"];
     const cells = (replica, i) => [
       model.name(i),
       roleName(model, replica.role),
-      replica.term,
+      describeTerm(model, replica),
       [...replica.votes].join(" and "),
-      areLogsKnown ? describe(replica.log) : "?",
+      areLogsKnown ? describeLog(replica) : "?",
       Math.max(replica.commit, replica.applied),
       replica.applied,
       replica.lines.slice(-2).join("\n"),
@@ -152,5 +187,14 @@ raftcheck.state = (() => {
     return el("table", {}, row("th", head), rows);
   }
 
-  return { table, roles, roleName };
+  // caveat says how far the table can be trusted.
+  function caveat({ noun, showsRoles }) {
+    const text =
+      `Role, term and votes are what each ${noun} has last shown. Its log and commit index are inferred from ` +
+      "messages, as if it were correct. A question mark means that a bug may have changed this unseen, because the " +
+      `${noun} has not confirmed it since it last crashed or got entries.`;
+    return showsRoles ? el("p", { class: "quiet" }, text) : "";
+  }
+
+  return { table, caveat, roles, roleName };
 })();

@@ -5,8 +5,8 @@ raftcheck.timeline = (() => {
   const { upTo } = raftcheck.model;
 
   // make returns a timeline. It shares view and shown, the filters, with others. It calls selected with each new
-  // selection and its step.
-  function make(model, view, shown, selected) {
+  // selection and its step, and then jumped if a link has led there.
+  function make(model, view, shown, selected, jumped) {
     const { run } = model;
     const size = `${plural(model.replicas, model.noun)}, ${plural(run.events.length, "event")}`;
     const canvas = el("canvas", {
@@ -48,7 +48,7 @@ raftcheck.timeline = (() => {
       const t = scene.selected?.t ?? model.progress?.deadline ?? model.focus?.t ?? model.end;
       if (scene.statesAt === t) return;
       scene.statesAt = t;
-      states.replaceChildren(raftcheck.state.table(model, t));
+      states.replaceChildren(raftcheck.state.table(model, t), raftcheck.state.caveat(model));
     }
 
     // middle is the time that matters in view: the focus, or else the middle.
@@ -61,10 +61,9 @@ raftcheck.timeline = (() => {
     const isShown = (step) =>
       step.operation?.bad || (shown.kinds.has(step.group) && step.lanes.every((i) => shown.replicas.has(i)));
 
-    // instants returns the times at which the canvas shows something. Printed lines are only in the list, and a state
-    // only matters if it is new.
+    // instants returns the times at which the canvas shows something. A state only matters if it is new.
     function instants() {
-      const drawn = model.steps.filter((step) => !["log", "state"].includes(step.event?.kind) && isShown(step));
+      const drawn = model.steps.filter((step) => step.event?.kind !== "state" && isShown(step));
       const roles = [...shown.replicas].flatMap((i) => model.roles[i].map((band) => band.t0));
       const foci = [model.wrong, model.moment, model.progress].flatMap((focus) => focus?.times ?? []);
       return [0, model.end, ...foci, ...roles, ...drawn.map((step) => step.t)];
@@ -72,9 +71,9 @@ raftcheck.timeline = (() => {
 
     function select(step) {
       index = model.steps.indexOf(step);
-      const { t, since, lane, event } = step;
-      const isOfStep = (flight) => flight.id === event.datagram && (flight.t1 === t || event.kind === "send");
-      scene.selected = { t, since, lane, flight: event?.datagram && model.flights.find(isOfStep) };
+      const { key, t, since, lane, event } = step;
+      const flight = event?.datagram && raftcheck.flights.ofEvent(model.flights, event);
+      scene.selected = { key, t, since, lane, flight };
       selected(scene.selected, step);
     }
 
@@ -83,10 +82,25 @@ raftcheck.timeline = (() => {
       select(step);
     }
 
-    // next selects the next step that is shown, or the one before.
-    function next(by) {
-      let i = index >= 0 ? index + by : upTo(model.steps, middle(), (step) => step.t) - (by < 0 ? 1 : 0);
-      while (i >= 0 && i < model.steps.length && !isShown(model.steps[i])) i += by;
+    // jumpTo is goTo for a link, which may be far from the canvas. The overview has no arrows, so it leaves that.
+    function jumpTo(step) {
+      if (isOverview()) view.showTogether([step.t]);
+      goTo(step);
+      jumped();
+      stage.scrollIntoView({ block: "nearest" });
+    }
+
+    // neighbour returns the index of the step after the selection for the direction 1, or before it for -1.
+    function neighbour(direction) {
+      if (index >= 0) return index + direction;
+      const after = upTo(model.steps, scene.selected?.t ?? middle(), (step) => step.t);
+      return direction > 0 ? after : after - 1;
+    }
+
+    // next selects the nearest step in a direction that is shown.
+    function next(direction) {
+      let i = neighbour(direction);
+      while (model.steps[i] && !isShown(model.steps[i])) i += direction;
       if (model.steps[i]) goTo(model.steps[i]);
     }
 
@@ -119,19 +133,8 @@ raftcheck.timeline = (() => {
     canvas.addEventListener("click", (e) => {
       const item = !view.dragged() && raftcheck.pick.at(scene, e.offsetX, e.offsetY);
       if (item?.fold) view.unfold(item.fold);
-      else if (item) select(stepOf(item, Math.min(model.end, scene.x.time(e.offsetX))));
+      else if (item) select(raftcheck.steps.ofItem(model, item, Math.min(model.end, scene.x.time(e.offsetX))));
     });
-
-    // stepOf returns the step for an item that was clicked at a time.
-    function stepOf({ flight, operation, fault, mark, fact, role, cut, replica }, at) {
-      const other = (t, lane, text) => ({ t, lane, who: lane < 0 ? "fault" : String(lane), text });
-      if (role) return { ...other(at, replica, model.showsRoles ? `in term ${role.term}` : role.role), since: role.t0 };
-      if (cut) return { ...other(at, -1, cut.text), since: cut.t0 };
-      if (fact) return other(fact.t, fact.replica, fact.text);
-      if (flight) return model.steps.find(({ event }) => event?.datagram === flight.id && event.kind === "send");
-      if (operation) return model.steps.find((step) => step.operation === operation);
-      return model.steps.find((step) => (mark ? step.event === mark : step.fault === fault));
-    }
 
     return {
       model,
@@ -144,7 +147,10 @@ raftcheck.timeline = (() => {
       instants,
       next,
       follow,
-      goToItem: (item) => goTo(stepOf(item)),
+      neighbour,
+      select,
+      goTo,
+      jumpTo,
       boxes: () => scene.boxes,
       flightsInView: () => scene.inView,
       selected: () => scene.selected,

@@ -2,8 +2,11 @@
 // The view is which part of the run is shown, and on which axis. It pans and zooms, by pointer, wheel or its methods,
 // and asks for a new frame when it has changed. A run and its changed run share one view.
 raftcheck.view = (() => {
-  const { byTime, byOrder, excerpt, resolution } = raftcheck.axis;
+  const { byTime, byOrder, excerpt, foldOf, resolution } = raftcheck.axis;
   const { gutter, overhang } = raftcheck.layout;
+  const narrow = 700; // pixels of a timeline below which an excerpt may not fit
+  const minStep = 24; // pixels of a step on such a timeline
+  const afterMain = 0.35; // the part of such a timeline that follows its main time
 
   function make(changed) {
     let instants = [0, 1];
@@ -39,19 +42,34 @@ raftcheck.view = (() => {
     const setByOrder = (wanted, folds = []) => setAxis(wanted ? byOrder(instants, folds) : byTime(instants.at(-1)));
 
     // setInstants sets the times that get a step by order. The last one is the end of the axis.
-    function setInstants(times) {
-      const ends = axis.folds.flatMap(({ t0, t1 }) => [t0, t1]);
+    function setInstants(times, ends = foldEnds()) {
       const sorted = [...new Set([...times, ...ends])].sort((a, b) => a - b);
       instants = sorted.filter((t, i) => i === 0 || t - sorted[i - 1] > resolution || ends.includes(t));
       setByOrder(isByOrder(), axis.folds);
     }
+    const foldEnds = () => axis.folds.flatMap(({ t0, t1 }) => [t0, t1]);
 
-    // showTogether shows some times in their order, and folds what is far from all of them.
-    function showTogether(times) {
+    // showTogether shows some times in their order, and folds what is far from all of them. If they do not fit, it
+    // shows those around the main one.
+    function showTogether(times, main = times.at(-1)) {
       const part = excerpt(instants, times);
       axis = byOrder(instants, part.folds);
-      const [a, b] = [axis.position(part.from) - 0.7, axis.position(part.to)];
-      move(a, b + ((b - a) * overhang) / (width - gutter - overhang));
+      const [a, last] = [axis.position(part.from) - 0.7, axis.position(part.to)];
+      const b = last + ((last - a) * overhang) / (width - gutter - overhang);
+      const length = width < narrow ? Math.min(b - a, (width - gutter) / minStep) : b - a;
+      const end = Math.max(a + length, Math.min(b, axis.position(main) + afterMain * length));
+      move(end - length, end);
+    }
+
+    // state returns what restore needs to show the same in another window.
+    const state = () => ({ isByOrder: isByOrder(), domain: domain(), foldEnds: foldEnds() });
+
+    function restore(saved) {
+      const ends = saved.foldEnds.filter((t) => t >= 0 && t <= instants.at(-1));
+      setInstants(instants, ends);
+      const folds = ends.flatMap((t, i) => (i % 2 && ends[i - 1] < t ? foldOf(instants, ends[i - 1], t) : []));
+      setByOrder(saved.isByOrder, folds);
+      show(...saved.domain);
     }
 
     // unfold gives each instant of a fold its step. The beginning of the fold stays where it is.
@@ -149,6 +167,8 @@ raftcheck.view = (() => {
       setByOrder,
       show,
       showTogether,
+      state,
+      restore,
       unfold,
       pan,
       zoom,

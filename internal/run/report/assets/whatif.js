@@ -6,6 +6,9 @@ raftcheck.whatif = (() => {
   const button = (label, onclick) => el("button", { type: "button", onclick }, label);
   const isNear = (a, b) => Math.abs(a - b) <= 1e-6;
   const hasFailed = ({ failure }) => failure && failure.class !== "no verdict";
+  // failedAt returns when a run went wrong. A history is checked later, at a time that almost any change moves.
+  const failedAt = ({ failure, moment }) => moment?.at ?? failure.at;
+  const hasStopped = "raftcheck report -serve has stopped. Start it again, and open the new address that it prints.";
   const badChanges = 422; // the status of the server for changes that it cannot read
   const skip = (fault) => `${seconds(fault.t)}: skip ${fault.skip}`;
 
@@ -26,12 +29,16 @@ raftcheck.whatif = (() => {
   }
 
   function offersForMessage(model, flight) {
-    const { from, to, t0, t1 } = flight;
-    const hasArrived = flight.how === "deliver";
+    const { from, to, t0 } = flight;
     const deliver = (delays) => ofMessage(model, flight, "deliver", " after " + delays);
-    const usual = hasArrived ? Math.round((t1 - t0) * 1e6) + "us" : "1ms";
+    const delayOf = (copy) => (copy.how === "deliver" ? Math.round((copy.t1 - t0) * 1e6) + "us" : "1ms");
+    const usual = delayOf(flight);
+    // A change replaces all copies of a message, so to drop one is to deliver the other.
+    const twin = model.flights.find((other) => other.id === flight.id && other !== flight && other.how === "deliver");
+    const lose = ofMessage(model, flight, "lose");
+    const drops = twin ? [["Drop this copy", deliver(delayOf(twin))], ["both copies", lose]] : [["Drop it", lose]];
     return [
-      hasArrived ? ["Drop it", ofMessage(model, flight, "lose")] : ["Deliver it", deliver(usual)],
+      ...(flight.how === "deliver" ? drops : [["Deliver it", deliver(usual)]]),
       ["Deliver it after 100 ms", deliver("100ms")],
       ["after 1 s", deliver("1s")],
       ["twice", deliver(usual + " and 100ms")],
@@ -50,14 +57,24 @@ raftcheck.whatif = (() => {
   }
 
   // outcome compares the ends of two runs. It returns a class for the style, and a sentence.
-  function outcome({ failure: was }, { failure: is }) {
+  function outcome(original, changed) {
+    const [was, is] = [original.failure, changed.failure];
     if (!is) return ["ok", was ? "The failure is gone: the run passes." : "The run still passes."];
     if (is.class === "no verdict") return ["warn", `No verdict: ${is.claim}.`];
     if (!was || was.property !== is.property)
       return ["bad", `${was ? "Another" : "A"} failure ends the run: ${is.property}.`];
-    if (was.at === is.at) return ["bad", `The same failure occurs: ${is.property}.`];
-    const when = `${is.at > was.at ? "later" : "earlier"}, at ${seconds(is.at / ns)}`;
-    return ["bad", `The failure at ${seconds(was.at / ns)} is gone. ${is.property} fails ${when}.`];
+    const [before, now] = [failedAt(original), failedAt(changed)];
+    if (before === now) return ["bad", `The same failure occurs: ${is.property}.`];
+    const when = `${now > before ? "later" : "earlier"}, at ${seconds(now / ns)}`;
+    return ["bad", `The failure at ${seconds(before / ns)} is gone. ${is.property} fails ${when}.`];
+  }
+
+  // isReproduced reports whether the repetition of a saved run equals it, and the changed run equals that up to its
+  // first change. parts is the first difference of these two.
+  function isReproduced(saved, [repeated, changed], parts) {
+    const first = changed.dropped ? undefined : changed.events.find((e) => e.changed); // A long run lacks its start.
+    const partsEarly = parts && first && parts.t < first.at / ns && !isNear(parts.t, first.at / ns);
+    return repeated.numbers.trace === saved.numbers.trace && !partsEarly;
   }
 
   // describe says an event in plain words.
@@ -81,7 +98,7 @@ raftcheck.whatif = (() => {
     return e.kind === "link" ? `the link ${e.from} → ${e.to} is ${what}` : `the next ${e.kind} is "${what}"`;
   }
 
-  // difference returns the first events that differ between two runs, of those that match.
+  // difference returns the first events that differ between two runs, of those that match. It has a sentence for each.
   function difference(runs, matches, name = "in the original") {
     const from = Math.max(...runs.map((run) => (run.dropped ? run.events[0].at : -1))); // a long run lacks its start
     const [a, b] = runs.map((run) => run.events.filter((e) => e.at > from && isComparable(e, run) && matches(e)));
@@ -94,7 +111,8 @@ raftcheck.whatif = (() => {
     for (let i = 0; i < Math.max(a.length, b.length); i++) {
       if (key(a[i]) === key(b[i])) continue;
       const t = Math.min(a[i]?.at ?? Infinity, b[i]?.at ?? Infinity) / ns;
-      return { t, text: `${name}, ${text(a[i], b[i], runs[0])}. Now ${text(b[i], a[i], runs[1])}.` };
+      const was = { event: a[i], text: `${name}, ${text(a[i], b[i], runs[0])}. ` };
+      return { t, was, now: { event: b[i], text: `Now ${text(b[i], a[i], runs[1])}.` } };
     }
   }
 
@@ -110,9 +128,9 @@ raftcheck.whatif = (() => {
 
   // ask returns the run with a number after changes.
   async function ask(number, changes) {
-    const response = await fetch(location.pathname, {
-      method: "POST",
-      body: JSON.stringify({ run: number, changes: changes.join("; ") }),
+    const body = JSON.stringify({ run: number, changes: changes.join("; ") });
+    const response = await fetch(location.pathname, { method: "POST", body }).catch(() => {
+      throw new Error(hasStopped);
     });
     if (!response.ok) throw new Error(await response.text(), { cause: response.status });
     return response.json();
@@ -168,27 +186,27 @@ raftcheck.whatif = (() => {
         const find = `Find one ${changes.length ? "more " : ""}change that avoids the failure`;
         if (hasFailed(runs[1])) actions.append(button(find, () => search(changes, runs[1])));
         const parts = difference(runs, () => true);
-        if (runs[0].numbers.trace !== run.numbers.trace || parts?.t < Math.min(...changes.map(parseFloat)) - 1e-6) {
+        if (!isReproduced(run, runs, parts)) {
           const warning =
             "This run is not reproducible, so a difference may not be due to your change. " +
             "Has the code changed? For Go code, use raftcheck exact.";
           title.after(el("p", { class: "bad" }, warning));
         }
         if (!changes.length) return;
+        if (runs[1].failure?.property === "Unmatched Change") return showUnmatched(title, runs[1].failure);
         const [style, sentence] = outcome(...runs);
         card.classList.add(style);
         title.textContent = sentence;
         const message = difference(runs, (e) => e.kind === "send");
         const name = changes.length > 1 ? "without the last change" : undefined;
         const leader = difference([before, runs[1]], (e) => e.leader, name);
-        const line = (label, found) => (found ? el("p", {}, el("b", {}, `${label}: `), found.text) : "");
-        card.append(
-          parts ? line("The runs diverge here", parts) : "The runs have the same events.",
-          line("First message that differs", message),
-          line("First leader that differs", leader),
-        );
         applied = changes;
         screen.compare(runs[1], parts?.t, message?.t);
+        card.append(
+          parts ? line("The runs diverge here", parts, screen) : "The runs have the same events.",
+          line("First message that differs", message, screen),
+          line("First leader that differs", leader, changes.length === 1 && screen),
+        );
       } catch (error) {
         if (!isWanted()) return;
         screen.compare();
@@ -198,6 +216,23 @@ raftcheck.whatif = (() => {
             : "The run could not be replayed.";
         failed(error);
       }
+    }
+
+    // line describes a difference. Its times lead to the timeline of their run. earlier is that of the first run, if
+    // the screen has it.
+    function line(label, found, earlier) {
+      if (!found) return "";
+      const { withLinks } = raftcheck.panel;
+      const linked = (timeline, { text, event }) => (timeline ? withLinks(timeline, text, event) : text);
+      return el("p", {}, el("b", {}, `${label}: `), linked(earlier, found.was), linked(screen.changed(), found.now));
+    }
+
+    // showUnmatched says why a change did not happen. It shows no run, which would look like the result of the change.
+    function showUnmatched(title, { what }) {
+      screen.compare();
+      card.classList.add("warn");
+      title.textContent = "No answer, because a change did not happen.";
+      title.after(...what.map((fact) => el("p", {}, fact)));
     }
 
     // search adds single changes to a run that failed, from the failure backwards. First it skips faults, then it loses
@@ -221,11 +256,13 @@ raftcheck.whatif = (() => {
         for (const [i, [change, name]] of all.entries()) {
           title.textContent = `Trying ${i + 1} of ${all.length}: ${change}${name}`;
           const more = [...changes, change];
-          const result = (tried[more] ??= { failure: (await ask(number, more)).failure });
+          tried[more] ??= await ask(number, more).then(({ failure, moment }) => ({ failure, moment }));
+          const result = tried[more];
           if (!isWanted()) return;
           if (!result.failure) return show(more);
-          if (!hasFailed(result) || !(result.failure.at > base.failure.at)) continue;
-          const { property, at } = result.failure;
+          if (!hasFailed(result) || !(failedAt(result) > failedAt(base))) continue;
+          const { property } = result.failure;
+          const at = failedAt(result);
           const label = `${property === base.failure.property ? "To" : property + " at"} ${seconds(at / ns)}:`;
           if (!later.has(label)) later.set(label, { at, row: el("p", { class: "offers" }, el("b", {}, label)) });
           later.get(label).row.append(button(change + name, () => show(more)));
@@ -236,7 +273,9 @@ raftcheck.whatif = (() => {
           `Tried ${which} ${all.length} faults and messages: no single change lets the run pass. ` +
           `${later.size ? "These postpone" : "None postpones"} the failure.`;
       } catch (error) {
-        if (isWanted()) failed(error);
+        if (!isWanted()) return;
+        title.textContent = "The search could not go on.";
+        failed(error);
       }
     }
 
@@ -249,5 +288,12 @@ raftcheck.whatif = (() => {
     };
   }
 
-  return { make, ask };
+  // complete returns a saved run with the contents of its messages, if a repetition can add them.
+  async function complete(run, number) {
+    if (!raftcheck.flights.lackContents(run)) return run;
+    const repeated = await ask(number, []).catch(() => undefined); // The card reports the error when it asks again.
+    return repeated?.numbers.trace === run.numbers.trace ? { ...repeated, replay: run.replay } : run;
+  }
+
+  return { make, ask, complete };
 })();

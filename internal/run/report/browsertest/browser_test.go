@@ -70,8 +70,9 @@ func start(t *testing.T) context.Context {
 
 // A browser shows one page.
 type browser struct {
-	t   *testing.T
-	ctx context.Context
+	t     *testing.T
+	ctx   context.Context
+	close func() // closes the tab before the end of the test
 }
 
 // open writes the page for the runs and opens it.
@@ -89,12 +90,18 @@ func open(t *testing.T, runs ...*runfile.File) *browser {
 		}
 		lines = append(lines, results.Line{Run: &run})
 		require.NoError(t, os.Mkdir(filepath.Dir(run.Report), 0o777))
-		file, err := os.Create(filepath.Join(filepath.Dir(run.Report), runfile.Name))
-		require.NoError(t, err)
-		require.NoError(t, f.Write(file))
-		require.NoError(t, file.Close())
+		writeRun(t, filepath.Dir(run.Report), f)
 	}
 	return openLines(t, dir, lines)
+}
+
+// writeRun writes the run file in a directory.
+func writeRun(t *testing.T, dir string, f *runfile.File) {
+	t.Helper()
+	file, err := os.Create(filepath.Join(dir, runfile.Name))
+	require.NoError(t, err)
+	require.NoError(t, f.Write(file))
+	require.NoError(t, file.Close())
 }
 
 // openLines writes the page for the lines of runs.jsonl and opens it.
@@ -111,12 +118,13 @@ func openLines(t *testing.T, dir string, lines []results.Line) *browser {
 // openURL opens a page in a new tab, on the screen of a small laptop.
 func openURL(t *testing.T, url string) *browser {
 	t.Helper()
-	ctx, cancel := chromedp.NewContext(start(t))
+	ctx, closeTab := chromedp.NewContext(start(t))
+	t.Cleanup(closeTab)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	t.Cleanup(cancel)
-	ctx, cancel = context.WithTimeout(ctx, timeout)
-	t.Cleanup(cancel)
-	b := &browser{t: t, ctx: ctx}
-	b.do(chromedp.EmulateViewport(1366, 768), chromedp.Navigate(url), chromedp.WaitVisible(chromedp.CSS("main > *")))
+	b := &browser{t: t, ctx: ctx, close: closeTab}
+	b.do(chromedp.EmulateViewport(1366, 768), chromedp.Navigate(url))
+	b.do(chromedp.WaitVisible(chromedp.CSS("main > *, #canvas > svg")))
 	b.do(chromedp.Evaluate[chromedp.Void](
 		`window.wrong = []; window.addEventListener("error", e => window.wrong.push(e.message)); null`))
 	return b

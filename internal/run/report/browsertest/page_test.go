@@ -32,7 +32,7 @@ func TestResults(t *testing.T) {
 		"a run that passed has a timeline, too")
 	b.scheme("light")
 	b.screenshot("report-results-light")
-	b.do(chromedp.Click(chromedp.CSS(".card a")))
+	b.clickFirst(".card a", "Timeline")
 	b.awaitTimeline()
 	require.Contains(t, get[string](b, `document.body.innerText`), fmt.Sprint("demo/TwoLeaders, seed ", f.Seed))
 	b.do(chromedp.Click(chromedp.CSS(`a[href="#"]`)), chromedp.WaitVisible(chromedp.CSS("input")))

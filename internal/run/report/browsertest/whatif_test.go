@@ -6,20 +6,23 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/run/report"
 	"github.com/raftcheck/raftcheck/internal/run/results"
+	"github.com/raftcheck/raftcheck/internal/run/runfile"
 )
 
-// serveUnsavedVote runs the scenario of the README on a Raft that does not save its votes, and opens the served page.
-func serveUnsavedVote(t *testing.T) *browser {
+// unsavedVote runs the scenario of the README on a Raft that does not save its votes, and returns the results.
+func unsavedVote(t *testing.T) (dir string) {
 	start(t)
-	dir := t.TempDir()
+	dir = t.TempDir()
 	root, err := filepath.Abs("../../../..")
 	require.NoError(t, err)
 	source := filepath.Join(root, "raft/election.go")
@@ -36,7 +39,11 @@ func serveUnsavedVote(t *testing.T) *browser {
 	out, _ = exec.Command("go", "test", "github.com/raftcheck/raftcheck/suites/election", "-run",
 		"TestElection4A/VoteSurvivesCrash", "-raft.artifacts="+dir).CombinedOutput()
 	require.Contains(t, string(out), "1. One Vote across a crash")
+	return dir
+}
 
+// serve opens the served page for the results in a directory. stop ends the server.
+func serve(t *testing.T, dir string) (b *browser, stop func()) {
 	r, err := results.Read(dir)
 	require.NoError(t, err)
 	server, err := report.NewServer(r)
@@ -48,11 +55,20 @@ func serveUnsavedVote(t *testing.T) *browser {
 		close(url)
 		ended <- err
 	}()
-	t.Cleanup(func() {
+	stop = sync.OnceFunc(func() {
 		cancel()
 		require.NoError(t, <-ended)
 	})
-	return openURL(t, <-url)
+	t.Cleanup(stop)
+	return openURL(t, <-url), stop
+}
+
+// change types changes in place of the current ones, and returns the answer.
+func (b *browser) change(text string) string {
+	b.t.Helper()
+	b.do(chromedp.Evaluate[chromedp.Void](`document.querySelector(".whatif input").select()`))
+	b.press(text + kb.Enter)
+	return b.answer()
 }
 
 // clickItem clicks the last item of a timeline that matches a condition in JavaScript.
@@ -80,15 +96,15 @@ func (b *browser) answer() string {
 // TestWhatIf explains the failure of the README with three clicks. Then it combines, undoes and searches changes.
 func TestWhatIf(t *testing.T) {
 	const original, changed = "raftcheck.current", "raftcheck.current.changed()"
-	b := serveUnsavedVote(t)
+	b, _ := serve(t, unsavedVote(t))
 	b.scheme("light")
 	require.Contains(t, get[string](b, `document.querySelector("header").innerText`), "What if?")
-	b.do(chromedp.Click(chromedp.CSS(".card a")))
+	b.clickFirst(".card a", "Timeline")
 	b.awaitTimeline()
 	states := func(i int) string {
 		return get[string](b, fmt.Sprintf(`document.querySelectorAll(".states")[%d].innerText`, i))
 	}
-	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t1: T1\t")
+	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t1: T1?\t")
 	b.do(chromedp.WaitVisible(chromedp.CSS(".whatif button")))
 	b.screenshot("timeline")
 	b.requireOnScreen(".whatif")
@@ -112,6 +128,8 @@ func TestWhatIf(t *testing.T) {
 	require.Regexp(t, `Replay:\sgo run .* replay .* '-change=\S+: skip crash \[1\]'`,
 		get[string](b, `document.querySelector(".changed").innerText`))
 
+	b.do(chromedp.Click(`//p[starts-with(., "First message that differs")]/a[2]`))
+	require.Contains(t, b.text(".chosen b"), "refused T2", "a time of the changed run leads to that run")
 	b.clickItem(original, `item.sign === "▶"`)
 	require.Contains(t, states(0), "replica 1\tfollower\t2\t0 and 2\t")
 	require.Contains(t, states(1), "replica 1\tfollower\t2\t0\t", "both timelines show the chosen time")
@@ -119,7 +137,9 @@ func TestWhatIf(t *testing.T) {
 	b.clickItem(changed, `item.role?.role === "leader" && item.role.term === 2`)
 	b.click("Restart replica 0")
 	require.Regexp(t, `Undo \S+ skip crash \[1\]\sUndo \S+ restart 0`, b.answer())
-	require.Regexp(t, `without the last change, replica \d leads term`, b.answer())
+	require.Contains(t, b.answer(), `skip crash [1]" did not happen`, "the restart has moved that crash")
+	text = b.change("0.899994s: skip crash [1]; 0.95s: restart 0")
+	require.Regexp(t, `without the last change, replica \d leads term`, text)
 	b.do(chromedp.Click(`//button[contains(., "skip crash")]`))
 	require.NotContains(t, b.answer(), "skip crash")
 
@@ -129,9 +149,7 @@ func TestWhatIf(t *testing.T) {
 		{"crash 1", "Write each change with its time"},
 		{"0.95s: cut 0->2", "The same failure occurs: One Vote."},
 	} {
-		b.do(chromedp.Evaluate[chromedp.Void](`document.querySelector(".whatif input").select()`))
-		b.press(c[0] + kb.Enter)
-		require.Contains(t, b.answer(), c[1])
+		require.Contains(t, b.change(c[0]), c[1])
 	}
 	b.click("Find one more change that avoids the failure")
 	text = b.answer()
@@ -145,4 +163,29 @@ func TestWhatIf(t *testing.T) {
 	b.screenshot("whatif-search")
 	b.do(chromedp.Click(`//button[contains(., "(vote? T2")]`))
 	require.Regexp(t, `Undo 0.95s: cut 0->2\sUndo \S+ lose`, b.answer(), "the search keeps the changes")
+}
+
+// A served page fetches the contents that a saved run lacks, and never describes a change that did not happen.
+func TestWhatIfAnswersAreTrue(t *testing.T) {
+	dir := unsavedVote(t)
+	runDir := filepath.Join(dir, "election-VoteSurvivesCrash-seed1")
+	f, err := runfile.Read(filepath.Join(runDir, runfile.Name))
+	require.NoError(t, err)
+	for i := range f.Events {
+		f.Events[i].Content = ""
+	}
+	writeRun(t, runDir, f)
+	b, stop := serve(t, dir)
+	b.openRun(0)
+	b.clickItem("raftcheck.current", `item.sign === "▶"`)
+	assert.Contains(t, b.text(".chosen"), "VoteGranted:true")
+
+	assert.NotContains(t, b.change("900ms: restart 2"), "not reproducible")
+	text := b.change("1.002700s: crash 0 before its next save")
+	assert.Contains(t, text, "did not happen: replica 0 did not save again")
+	assert.NotContains(t, text, "same failure")
+	assert.Equal(t, 1, get[int](b, `document.querySelectorAll("canvas").length`), "there is no changed run to show")
+
+	stop()
+	assert.Contains(t, b.change("0.5s: crash 2"), "raftcheck report -serve has stopped")
 }
