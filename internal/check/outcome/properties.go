@@ -256,7 +256,6 @@ var properties = map[Property]struct {
 	Undecided:         {NoVerdict, "a check could not decide whether the run shows a bug"},
 	Expectation: {NoVerdict,
 		"after a change, the run did not go as the scenario expects; a correct Raft may do the same"},
-	UnmatchedChange: {NoVerdict, "a change matches nothing: at its time the run has no such message, fault or " +
-		"running replica. An earlier change may have moved it, and times need all six digits after the decimal point"},
-	Harness: {NoVerdict, "raftcheck itself failed; this run says nothing about the implementation"},
+	UnmatchedChange: {NoVerdict, "a change did not happen, so this run says nothing about it"},
+	Harness:         {NoVerdict, "raftcheck itself failed; this run says nothing about the implementation"},
 }

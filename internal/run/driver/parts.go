@@ -115,7 +115,7 @@ func (s *task) runPart(ctx context.Context, p *part) error {
 	for seed := p.first; seed < p.end; {
 		began := time.Now() // of the current run
 		last := false       // the worker has said that no further answer follows
-		w := workerSpec{ids: []string{s.id}, job: s.job(seed, p.end-seed), oneProcessor: true}
+		w := workerSpec{ids: []string{s.id}, job: s.job(seed, p.end-seed), oneProcessor: s.plan.Processes != 1}
 		if s.Scenario.IsForeign {
 			w.job.Seeds = 1
 		}

@@ -22,7 +22,7 @@ func TestChangeFlag(t *testing.T) {
 	for want, flags := range map[string][]string{
 		`got "restart 1"`:                {"-raft.change=restart 1"},
 		"want one seed":                  {"-raft.change=0.1s: restart 1", "-raft.seeds=2"},
-		"a change matches nothing":       {"-raft.change=0.1s: restart 7"},
+		"a change did not happen":        {"-raft.change=0.1s: restart 7"},
 		"a correct Raft may do the same": {"-raft.change=0.1s: crash 1"},
 	} {
 		out, passed := runTests(t, "Passes", append(flags, "-raft.artifacts="+t.TempDir())...)

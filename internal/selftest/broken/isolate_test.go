@@ -26,7 +26,8 @@ import (
 func TestIsolation(t *testing.T) {
 	testenv.Slow(t, "starts a process for every run and rerun")
 	t.Setenv("GOMAXPROCS", "2") // for MapRace
-	text := ending(t, "^TestEnding$/^(Before|Panics|Fatal|Exits|ExitsWell|MapRace|After)$", time.Second)
+	text := ending(t, "^TestEnding$/^(Before|Panics|Fatal|Exits|ExitsWell|MapRace|After)$", time.Second,
+		"-raft.procs=1")
 	require.Contains(t, text, "--- PASS: TestEnding/Before")
 	require.Regexp(t,
 		`ending/Panics, seed 1: Panic at [\d.]+s: the implementation panicked or crashed

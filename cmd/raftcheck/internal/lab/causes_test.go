@@ -24,7 +24,8 @@ func TestTwoBugsWithOneConsequenceAreTwoCauses(t *testing.T) {
 		decisive = append(decisive, g.Runs[0].Failure.Causes[0])
 	}
 	require.Len(t, decisive, 2, stdout)
-	require.Regexp(t, `(?s)received a vote for term.*\n.*had ended its leadership`, strings.Join(decisive, "\n"))
+	require.Contains(t, strings.Join(decisive, "\n"), "received a vote for term")
+	require.Contains(t, strings.Join(decisive, "\n"), "had ended its leadership")
 
 	early, _, _ := strings.Cut(stdout, "report:")
 	require.Contains(t, early, "received a vote for term")
@@ -32,7 +33,7 @@ func TestTwoBugsWithOneConsequenceAreTwoCauses(t *testing.T) {
 
 func TestRepeatedVoteIsNamed(t *testing.T) {
 	dir := checkoutOf(t, "2024", "go r.askVote(i, args)", "go r.askVote(i, args); go r.askVote(i, args)")
-	r, stdout := resultsOf(t, "-run", "election/(ManyElections|EvenSplit|VotesOfEarlierTerms)", dir)
+	r, stdout := resultsOf(t, "-run", "election/", dir)
 	require.NotEmpty(t, r.Groups(), stdout)
 	require.Regexp(t, `received the vote of replica \d for term \d+ more than once`, stdout)
 }

@@ -72,7 +72,7 @@ func TestPassingNode(t *testing.T) {
 func TestChangedNode(t *testing.T) {
 	exit, stdout, stderr := testElection(t, example(t), "-change", "0.1s: crash 7")
 	require.Equal(t, cli.NotChecked, exit, "%s%s", stdout, stderr)
-	require.Contains(t, stdout, "a change matches nothing")
+	require.Contains(t, stdout, "a change did not happen")
 	require.Contains(t, stdout, "-seed1 -- ")
 
 	exit, _, stderr = command(t, append([]string{"-change", "crash 1"}, example(t)...)...)
