@@ -71,18 +71,24 @@ func median(rows [][]float64, column int) float64 {
 	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
-const corpus = "internal/selftest/corpus"
+// corpus returns the directory of the checkout's bugs.
+func (c checkout) corpus(b *testing.B) string {
+	dirs, err := filepath.Glob(filepath.Join(c.root, "internal", "*", "corpus"))
+	require.NoError(b, err)
+	require.Len(b, dirs, 1)
+	return dirs[0]
+}
 
 // readPatch returns nil if the checkout does not have the patch.
 func readPatch(b *testing.B, c checkout, patch string) []byte {
-	text, err := os.ReadFile(filepath.Join(c.root, corpus, patch))
+	text, err := os.ReadFile(filepath.Join(c.corpus(b), patch))
 	require.True(b, err == nil || os.IsNotExist(err), err)
 	return text
 }
 
 // drawPatches returns bugs of the Raft that all checkouts have.
 func drawPatches(b *testing.B, all []checkout) (patches []string) {
-	files, err := filepath.Glob(filepath.Join(all[0].root, corpus, "*", "*.patch"))
+	files, err := filepath.Glob(filepath.Join(all[0].corpus(b), "*", "*.patch"))
 	require.NoError(b, err)
 	for _, file := range files {
 		patch := filepath.Join(filepath.Base(filepath.Dir(file)), filepath.Base(file))
@@ -106,7 +112,7 @@ func buildBugs(b *testing.B, c checkout, patches []string) (binary string) {
 	for n, patch := range patches {
 		dir := filepath.Join(c.user, fmt.Sprint("bug", n))
 		require.NoError(b, os.CopyFS(filepath.Join(dir, "raft"), os.DirFS(filepath.Join(c.root, "raft"))))
-		mustRun(b, in(dir, "git", "apply", filepath.Join(c.root, corpus, patch)), 0)
+		mustRun(b, in(dir, "git", "apply", filepath.Join(c.corpus(b), patch)), 0)
 		constructor := "Implementation"
 		if needsFeatures.Match(readPatch(b, c, patch)) {
 			constructor = "Full"
