@@ -34,26 +34,29 @@ type LockPlace struct {
 var lockPlaces sync.Map
 
 // recentPlaces is a cache in front of lockPlaces, whose hash would take a tenth of a run.
-var recentPlaces [1024]atomic.Pointer[knownPlace]
+var recentPlaces [1 << recentPlaceBits]atomic.Pointer[knownPlace]
+
+const recentPlaceBits = 14
 
 type knownPlace struct {
 	at    hooks.Callers
 	place LockPlace
 }
 
-// cachedLockPlace is lockPlaceOf with these caches. The callers determine the point.
-func cachedLockPlace(at hooks.Callers, point hooks.Point) LockPlace {
-	slot := &recentPlaces[(at[0]+3*at[1]+5*at[2]+7*at[3])%uintptr(len(recentPlaces))]
-	if recent := slot.Load(); recent != nil && recent.at == at {
-		return recent.place
+// cachedLockPlace is lockPlaceOf with these caches. The callers determine the point. The result is shared.
+func cachedLockPlace(at *hooks.Callers, point hooks.Point) *LockPlace {
+	const fibonacci = 0x9e3779b97f4a7c15 // It spreads neighboring addresses over the high bits.
+	slot := &recentPlaces[uint64(at[0]+3*at[1]+5*at[2]+7*at[3])*fibonacci>>(64-recentPlaceBits)]
+	if recent := slot.Load(); recent != nil && recent.at == *at {
+		return &recent.place
 	}
-	known, ok := lockPlaces.Load(at)
+	known, ok := lockPlaces.Load(*at)
 	if !ok {
-		known = &knownPlace{at, lockPlaceOf(at, point)}
-		lockPlaces.Store(at, known)
+		known = &knownPlace{*at, lockPlaceOf(*at, point)}
+		lockPlaces.Store(*at, known)
 	}
 	slot.Store(known.(*knownPlace))
-	return known.(*knownPlace).place
+	return &known.(*knownPlace).place
 }
 
 // DelayLocks calls delay on goroutines of the implementation, in the caller's bubble, that come to a [hooks.Point].
@@ -87,8 +90,8 @@ func LockHook(
 
 	return func(at hooks.Callers, point hooks.Point, state hooks.Step) hooks.Step {
 		passed, before := state/stepKinds, state%stepKinds
-		place := cachedLockPlace(at, point)
-		inImplementation := place.ID != 0
+		known := cachedLockPlace(&at, point)
+		inImplementation := known.ID != 0
 		if !inImplementation || before == hooks.Delayed {
 			return state
 		}
@@ -102,8 +105,9 @@ func LockHook(
 		}
 
 		if isUnoptimized {
-			place = cachedLockPlace(skipLastWrapper(at), point)
+			known = cachedLockPlace(new(skipLastWrapper(at)), point)
 		}
+		place := *known
 		actsOnState := point == hooks.BeforeLock || point == hooks.BeforeSend
 		place.Salt += uint64(passed % salts)
 		slept := delay(place, actsOnState && before == hooks.Locked)
