@@ -44,23 +44,36 @@ func newObject(values []any) (object, error) {
 	if len(values)%2 != 0 {
 		return nil, errors.New("a map has a key without a value")
 	}
-	seen := map[any]bool{}
+	if hasDistinctNames(values) {
+		return values, nil
+	}
+	seen := map[string]bool{}
 	for key := range object(values).all {
-		comparable := key
-		switch key.(type) {
-		case []any, set, object:
-			comparable = atom(literal(key))
-		case atom: // An event's field is either of :value and "value".
-			if name := nameOf(key); name != "" {
-				comparable = name
-			}
+		text := literal(key)
+		if name := nameOf(key); name != "" { // An event's field is either of :value and "value".
+			text = literal(name)
 		}
-		if seen[comparable] {
+		if seen[text] {
 			return nil, fmt.Errorf("a map has the key %s twice", brief(key))
 		}
-		seen[comparable] = true
+		seen[text] = true
 	}
 	return values, nil
+}
+
+// hasDistinctNames reports whether an object is a usual event, whose few keys need no hash table to be told apart.
+func hasDistinctNames(o object) bool {
+	var names [10]string
+	if len(o)/2 > len(names) {
+		return false
+	}
+	for i := range len(o) / 2 {
+		names[i] = nameOf(o[2*i])
+		if names[i] == "" || slices.Contains(names[:i], names[i]) {
+			return false
+		}
+	}
+	return true
 }
 
 // all yields the keys with their values.

@@ -68,7 +68,8 @@ func checkHistory(ctx context.Context, args []string, stdout io.Writer) (exit in
 		h = h.WithInitialValue(*initial)
 	}
 	// The limit of Check covers only Porcupine's long searches. The rest can be slow on a huge history.
-	longest := 2*min(*limit, 1000*time.Hour) + checker.DefaultTime
+	const timePerOperation = 100 * time.Microsecond
+	longest := 2*min(*limit, 1000*time.Hour) + checker.DefaultTime + time.Duration(len(h))*timePerOperation
 	tooSlow := fmt.Errorf("undecided after %v; try a longer -timeout", longest)
 	ctx, cancel := context.WithTimeoutCause(ctx, longest, tooSlow)
 	defer cancel()
