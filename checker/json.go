@@ -26,18 +26,21 @@ func (p jsonParser) each(f func(value any, begin int) error) error {
 		}
 		return f(value, p.event)
 	}
-	for p.skipBlanks(); p.at < len(p.text); p.skipBlanks() {
+	for {
 		var err error
-		if p.accept('[') {
+		isList := p.accept('[')
+		switch {
+		case isList:
 			err = p.restOfList(event)
-		} else {
+		case p.at == len(p.text):
+			return nil
+		default:
 			err = event()
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
 // restOfList calls read before each element of a list whose bracket has been read.

@@ -51,7 +51,9 @@ func (s *Sim) Explain(r *record.Result) *outcome.Failure {
 		known.Mechanisms(r),
 		explainChoices(r),
 	)
-	explain.AddSituation(f, r, s.noun())
+	if len(s.config.Changes) == 0 { // The trace does not show the links that a change cuts.
+		explain.AddSituation(f, r, s.noun())
+	}
 	if issues := s.config.Implementation.Known; len(issues) > 0 {
 		f.Logged = f.MatchingLogLines(issues, s.loggedNear(r))
 		if _, isExcused := f.Excuse(issues, s.config.Scenario, s.Seed()); !isExcused {
@@ -73,7 +75,7 @@ func (s *Sim) noun() string {
 func (s *Sim) explainStall(r *record.Result) outcome.Explanation {
 	state := s.failureStateOf(r)
 	e := state.obstacles
-	if len(e.Causes) == 0 && len(state.locks) == 0 {
+	if len(e.Causes) == 0 && len(state.locks) == 0 && len(s.config.Changes) == 0 {
 		e.Causes = explain.Stall(r, s.noun(), s.ElectionTimeout()).Causes
 	}
 	return e

@@ -15,23 +15,31 @@ func (s *Sim) Postpone(f outcome.Failure) {
 // HasPostponed reports whether the run has a postponed failure, so that further ones need not be looked for.
 func (s *Sim) HasPostponed() bool { return s.failures.postponed.Load() != nil }
 
-// addPostponed makes a postponed failure that of the run, unless a later one shows another bug.
+// addPostponed makes a postponed failure that of the run, unless a later one shows another bug. Whichever it chooses, a
+// known issue for that one does not excuse the other.
 func (s *Sim) addPostponed(r *record.Result) {
-	stall := s.failures.postponed.Load()
-	if stall == nil {
+	other := s.failures.postponed.Load()
+	if other == nil {
 		return
 	}
-	later := r.Failure
-	if later == nil || !showsOtherBug(later) {
-		r.Failure = stall
+	if r.Failure == nil || !showsOtherBug(r.Failure) {
+		r.Failure, other = other, r.Failure
+	}
+	if other == nil {
 		return
 	}
-	later.Context = append(later.Context, "the run also failed with: "+stall.String())
-	s.preferUnexcused(r, stall)
+
+	chosen := r.Failure
+	s.preferUnexcused(r, other)
+	if r.Failure != chosen {
+		other = chosen
+	}
+	r.Failure.Context = append(r.Failure.Context, "the run also failed with: "+other.String())
 }
 
 // showsOtherBug reports whether a failure cannot just be a stall that goes on, as a copy that stays behind can.
 func showsOtherBug(f *outcome.Failure) bool {
 	isWrong := f.Property.Class() == outcome.Safety && f.Property != outcome.EqualCopies
-	return !f.IsInconclusive() && (isWrong || f.IsCrash())
+	isDefect := f.Property == outcome.NoRace || f.Property == outcome.LibraryGuarantee || f.IsCrash()
+	return !f.IsInconclusive() && (isWrong || isDefect)
 }

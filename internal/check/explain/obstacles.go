@@ -191,7 +191,7 @@ func (o *obstacles) findStalledReplication(leader, follower int) {
 		return
 	}
 
-	if r.Requests > 0 {
+	if 2*r.Requests > r.Snapshots { // Otherwise the snapshots are what repeats.
 		o.addRejections(leader, follower, r)
 		return
 	}

@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,8 +20,9 @@ type Situation struct {
 	downSince []time.Duration // by node; 0 if it runs or has never started
 	isUp      []bool          // by node
 	links     [][]string      // by sender and receiver, a state such as [trace.LinkCut]
-	// linksSince is the time of the latest change to a link, and since that of any change.
-	linksSince, since time.Duration
+	// blockedSince has the time of the latest change to each link that is not open.
+	blockedSince map[[2]int]time.Duration
+	since        time.Duration // the latest change of any kind
 }
 
 // SituationAt returns the situation just before a time. It is nil if the trace does not show it.
@@ -29,6 +31,7 @@ func SituationAt(r *record.Result, noun string, at time.Duration) *Situation {
 		return nil
 	}
 	s := &Situation{noun: noun, downSince: make([]time.Duration, r.Replicas), isUp: make([]bool, r.Replicas)}
+	s.blockedSince = map[[2]int]time.Duration{}
 	for range r.Replicas {
 		s.links = append(s.links, slices.Repeat([]string{trace.LinkOpen}, r.Replicas))
 	}
@@ -53,7 +56,10 @@ func (s *Situation) add(e trace.Event) {
 		s.downSince[e.From] = e.At
 	case trace.LinkChanged:
 		s.links[e.From][e.To] = e.Text
-		s.linksSince = e.At
+		s.blockedSince[[2]int{e.From, e.To}] = e.At
+		if e.Text == trace.LinkOpen {
+			delete(s.blockedSince, [2]int{e.From, e.To})
+		}
 	default:
 		return
 	}
@@ -65,26 +71,28 @@ func (s *Situation) areConnected(a, b int) bool {
 	return a != b && s.isUp[a] && s.isUp[b] && s.links[a][b] == trace.LinkOpen && s.links[b][a] == trace.LinkOpen
 }
 
-// LargestGroup returns the running node that reaches the most others, together with those, in order.
+// LargestGroup returns many running nodes that all reach each other, in order.
 func (s *Situation) LargestGroup() (largest []int) {
-	for a := range s.isUp {
-		var group []int
-		for b := range s.isUp {
-			if s.isUp[a] && a == b || s.areConnected(a, b) {
-				group = append(group, b)
+	for first, isUp := range s.isUp {
+		group := []int{first}
+		for node := range s.isUp {
+			if !slices.ContainsFunc(group, func(member int) bool { return !s.areConnected(member, node) }) {
+				group = append(group, node)
 			}
 		}
-		if len(group) > len(largest) {
+		if isUp && len(group) > len(largest) {
 			largest = group
 		}
 	}
+	slices.Sort(largest)
 	return largest
 }
 
 // faults returns a step for each fault, at the time since which it is in force.
 func (s *Situation) faults() (steps paths.Path) {
 	if text, node := s.describeLinks(); text != "" {
-		steps = append(steps, paths.Step{At: s.linksSince, Replica: node, Text: text})
+		since := slices.Max(slices.Collect(maps.Values(s.blockedSince)))
+		steps = append(steps, paths.Step{At: since, Replica: node, Text: text})
 	}
 	for node, since := range s.downSince {
 		if since > 0 {

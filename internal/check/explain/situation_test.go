@@ -61,7 +61,7 @@ func TestSituation(t *testing.T) {
 }
 
 func TestStall(t *testing.T) {
-	// exchanges has a call of node 0 to node 1 in each second, whose handler returns unless the second is from hangs on.
+	// exchanges has a call of node 0 to node 1 in each second. From the second hangs on, no handler returns.
 	exchanges := func(content raftiface.Message, hangs int) (events []trace.Event) {
 		for second := 1; second < 60; second++ {
 			at := time.Duration(second) * time.Second

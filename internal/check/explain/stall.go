@@ -75,6 +75,7 @@ func (s stall) findUnanswered(all []trace.Event) string {
 type exchange struct {
 	first, last trace.Event
 	count       int
+	rejections  int
 	reply       *trace.Message // the latest one, or nil
 }
 
@@ -84,7 +85,7 @@ func (x *exchange) isUseless() bool {
 	if m == nil {
 		return false
 	}
-	isRejected := x.reply != nil && x.reply.Raft != nil && !x.reply.Raft.Yes
+	isRejected := x.rejections >= manyRepeats
 	return m.Kind == raftiface.MessageInstallSnapshot ||
 		m.Kind == raftiface.MessageAppendEntries && (len(m.Entries) > 0 || isRejected)
 }
@@ -98,7 +99,11 @@ func (s stall) findRepeated() string {
 		switch {
 		case e.Kind != trace.Sent || m.Decoded != nil:
 		case m.Request != nil && byContent[m.Request.ContentID] != nil:
-			byContent[m.Request.ContentID].reply = m
+			x := byContent[m.Request.ContentID]
+			x.reply = m
+			if m.Raft != nil && !m.Raft.Yes {
+				x.rejections++
+			}
 		case m.Request == nil:
 			if byContent[m.ContentID] == nil {
 				byContent[m.ContentID] = &exchange{first: e}

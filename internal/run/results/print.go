@@ -189,9 +189,8 @@ func writeField(w io.Writer, label, value string) {
 // writeBriefCause writes the first facts of one run of a group.
 func writeBriefCause(w io.Writer, title string, run Run) {
 	fmt.Fprintf(w, "%s, such as %s with seed %d\n", title, run.Name(), run.Seed)
-	causes := run.Failure.LikelyCauses()
-	facts := linesOf(slices.Concat(causes, run.Failure.What))
-	for _, line := range firstN(facts, max(briefLines, decisiveLines(causes))) {
+	facts := linesOf(slices.Concat(run.Failure.LikelyCauses(), run.Failure.What))
+	for _, line := range firstN(facts, briefLines) {
 		writeFact(w, line)
 	}
 	writeField(w, "replay:", run.Replay)

@@ -67,7 +67,10 @@ func TestChangesAccuseNoCorrectRaft(t *testing.T) {
 				}
 				text, latest = text+fmt.Sprintf("%.6fs: %s;", at.Seconds(), change), at
 				after := run(text)
-				if f := after.Failure; f != nil {
+				if f := after.Failure; f != nil && f.Property == outcome.UnmatchedChange {
+					require.Regexp(t, "save| and ", change, "only a later save or copy may never come: %v", f)
+					return
+				} else if f != nil {
 					require.Equal(t, outcome.Expectation, f.Property, "%s\n%v", text, f)
 				}
 				require.NotEqual(t, before.Trace.Hash(), after.Trace.Hash(), text)

@@ -22,6 +22,7 @@ func (v *Validator) LoggedNear(r *record.Result) []string {
 	renames := lostRenames(r, within, v.losses())
 	if r.Failure.Property == outcome.ServiceLiveness {
 		lastErrors := v.clientErrors().Since(r.Failure.At - v.timeout()/2)
+		lastErrors = slices.DeleteFunc(lastErrors, func(e workload.ErrorEntry) bool { return e.FirstAt > r.Failure.At })
 		return slices.Concat(r.LoggedBefore(v.outage(r), nil), errorTexts(lastErrors), renames)
 	}
 
@@ -73,7 +74,7 @@ func renamesIn(within scope, losses [][]servers.Loss) (names []string) {
 func (v *Validator) outage(r *record.Result) time.Duration {
 	var lastWrite time.Duration
 	for _, op := range r.History {
-		if op.Input.Kind == checker.Put && op.Outcome == checker.Done {
+		if op.Input.Kind == checker.Put && op.Outcome == checker.Done && op.Call <= r.Failure.At {
 			lastWrite = max(lastWrite, op.Call)
 		}
 	}

@@ -22,10 +22,11 @@ type ErrorLog struct {
 
 // An ErrorEntry groups the errors for one server that differ only in long numbers.
 type ErrorEntry struct {
-	Server int
-	Text   string        // of the latest occurrence
-	LastAt time.Duration // the virtual time of the latest occurrence
-	Count  int
+	Server  int
+	Text    string        // of the latest occurrence
+	LastAt  time.Duration // the virtual time of the latest occurrence
+	FirstAt time.Duration
+	Count   int
 
 	pattern string // Text without its long numbers
 }
@@ -62,7 +63,7 @@ func (l *ErrorLog) Add(server int, text string, now time.Duration) {
 	i := slices.IndexFunc(l.entries, func(e ErrorEntry) bool { return e.Server == server && e.pattern == pattern })
 	if i < 0 {
 		i = len(l.entries)
-		l.entries = append(l.entries, ErrorEntry{Server: server, pattern: pattern})
+		l.entries = append(l.entries, ErrorEntry{Server: server, FirstAt: now, pattern: pattern})
 	}
 
 	entry := &l.entries[i]
