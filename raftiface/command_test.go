@@ -18,3 +18,10 @@ func TestDecodedCommandsShareNothing(t *testing.T) {
 	require.Equal(t, []byte("set"), DecodeCommand(data))
 	require.Panics(t, func() { DecodeCommand(data[:len(data)-1]) })
 }
+
+func TestCommandThatIsNotRegistered(t *testing.T) {
+	require.PanicsWithValue(t,
+		"raftiface: encode a command of type raftiface.EntryID: "+
+			"gob: type not registered for interface: raftiface.EntryID",
+		func() { EncodeCommand(EntryID{}) })
+}

@@ -306,12 +306,6 @@ func TestCommandRoundTrip(t *testing.T) {
 	}
 }
 
-func TestCommandThatIsNotRegistered(t *testing.T) {
-	require.PanicsWithValue(t,
-		"etcdraft: encode a command of type etcdraft.Message: gob: type not registered for interface: etcdraft.Message",
-		func() { raftiface.EncodeCommand(Message{}) })
-}
-
 func TestTranslateRejection(t *testing.T) {
 	rejection := &raftpb.Message{
 		Type: raftpb.MsgAppResp.Enum(), Term: new(uint64(1)), Index: new(uint64(5)), Reject: new(true),

@@ -134,7 +134,8 @@ func factsOfLostVotes(t *testing.T, impl raftiface.Implementation) []string {
 
 func TestFailureDescribesElections(t *testing.T) {
 	facts := factsOfLostVotes(t, raft.Implementation())
-	require.Len(t, facts, 5)
+	require.Len(t, facts, 6)
+	require.Contains(t, facts[3], "replica 1 is down since")
 	for _, fact := range facts[1:3] {
 		require.Regexp(t, `^replica \d last started an election at \d+\.\d{6}s, in term \d+: votes from \[\], `+
 			`rejected by \[\]$`, fact)
@@ -155,7 +156,7 @@ func TestFailureHasTheTimeOfItsFacts(t *testing.T) {
 func TestFailureWithUnreadableMessages(t *testing.T) {
 	impl := raft.Implementation()
 	impl.Translate = func(string, any, bool) (raftiface.Message, bool) { return raftiface.Message{}, false }
-	require.Len(t, factsOfLostVotes(t, impl), 3, "the failure describes elections that it cannot know")
+	require.Len(t, factsOfLostVotes(t, impl), 4, "the failure describes elections that it cannot know")
 }
 
 // TestUnappliedEntries has a replica that applies only its first entry.
