@@ -34,7 +34,9 @@ func (s *Sim) addPostponed(r *record.Result) {
 	if r.Failure != chosen {
 		other = chosen
 	}
-	r.Failure.Context = append(r.Failure.Context, "the run also failed with: "+other.String())
+	if other.Property != r.Failure.Property { // A second stall would only displace the facts about the first.
+		r.Failure.Context = append(r.Failure.Context, "the run also failed with: "+other.String())
+	}
 }
 
 // showsOtherBug reports whether a failure cannot just be a stall that goes on, as a copy that stays behind can.
