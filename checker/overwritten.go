@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// findOverwritten returns a result with a value that nobody had written, or that had certainly been overwritten, or
-// nil. Unlike checkUnique, it allows many writes of one value. It finds nothing in a history with appends.
+// findOverwritten looks for a read of a value that was never written, or was certainly overwritten before the read.
+// It returns nil if there is none. Unlike checkUnique, it allows many writes of one value, but no appends.
 func findOverwritten(ops History) *Contradiction {
 	writes := map[State][]*Operation{} // that may lead to a state
 	var witnesses []*Operation         // the operations after which the state is known

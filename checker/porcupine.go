@@ -86,8 +86,7 @@ func searchWithin(ops History, b budget, change func(*porcupine.Model)) (verdict
 }
 
 // linearize returns the IDs of operations in an order that is valid from a state, if Porcupine finds one. The order
-// may lack those that have not returned before the time end. The operations must be sorted by their calls, and are
-// overwritten.
+// may omit operations that are still running at end. ops must be sorted by call time, and linearize modifies it.
 func linearize(ops History, start State, end time.Duration, maxStreak int) (ids []int, ok bool) {
 	seen := visibleIn(ops)
 	ops = slices.DeleteFunc(ops, seen.isNeedless)

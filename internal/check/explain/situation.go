@@ -103,7 +103,7 @@ func (s *Situation) faults() (steps paths.Path) {
 	return steps
 }
 
-// describeLinks returns "" if all links are open. Otherwise node is one that is affected.
+// describeLinks describes the blocked links, and returns a node on one of them. text is "" if all are open.
 func (s *Situation) describeLinks() (text string, node int) {
 	var twoWay, oneWay, held []string
 	for from, row := range s.links {

@@ -183,9 +183,9 @@ func (p *policy) isTooBrokenForServices() bool {
 	return !p.runsAll && p.failsOftenLocked()
 }
 
-// claimReplay reports whether a failed run should be replayed, and records it if so. It should if it is the first one
-// with its signature, the first scripted one, or simpler than the last one that was replayed with less than half of its
-// events. So replays take at most a few times as long as the first. A run that the summary cannot show is not replayed.
+// claimReplay reports whether a failed run should be replayed, and records it if so. For each signature, that holds for
+// the first run, the first scripted run, and a simpler run with less than half the events of the last replayed one.
+// So replays take at most a few times as long as the first. A run that the summary cannot show is not replayed.
 func (p *policy) claimReplay(r results.Run) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -28,7 +28,7 @@ type Job struct {
 	Choices map[string]string `json:",omitempty"`
 	// LastVariation, if not 0, asks for the variations of seed First from [Options.Variation] up to this one.
 	LastVariation int `json:",omitempty"`
-	// Horizon, if not 0, is [sim.Config.Horizon] for these variations. One that does not pass so is repeated whole.
+	// Horizon, if not 0, is [sim.Config.Horizon] for these variations. Any that does not pass runs again in full.
 	Horizon time.Duration `json:",omitempty"`
 
 	// Contents puts the contents of messages into the trace.

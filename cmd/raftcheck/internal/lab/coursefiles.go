@@ -57,7 +57,7 @@ func (f testFiles) leftOut() (names []string) {
 	return names
 }
 
-// testerUsers returns the functions that make a cluster, or call one that does.
+// testerUsers returns the functions that call the tester's constructor, directly or indirectly.
 func testerUsers(files []source) map[string]bool {
 	callers := map[string][]string{}
 	var found []string
