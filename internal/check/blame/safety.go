@@ -76,7 +76,8 @@ func (l *Lab) BlameMessage(checks *rules.Checker, invalid *rules.InvalidMessage)
 	case outcome.TermMonotonicity:
 		return m.blameTerm(c.clusters[s.from].Replicas[s.from].TermBeforeCrash, since, at)
 	case outcome.OneVote:
-		return firstOf(m.blameDecrease(CurrentTerm, since, at), m.blameVote(s, since), m.blameCrash(VotedFor, since))
+		return firstOf(m.blameDecrease(CurrentTerm, since, at), m.blameVote(s, &invalid.Against[0]),
+			m.blameCrash(VotedFor, since))
 	case outcome.LeaderAppendOnly:
 		return m.blameOverwrite(since)
 	case outcome.LogMatching:
@@ -259,15 +260,16 @@ func (m *Instance) termAt(at time.Duration) (term int, ok bool) {
 	return 0, false
 }
 
-// blameVote finds the assignment that changed a vote after the replica had sent it.
-func (m *Instance) blameVote(second sentMessage, voted time.Duration) outcome.Blame {
+// blameVote finds the assignment that changed the vote which a replica has sent in a first message.
+func (m *Instance) blameVote(second sentMessage, first *trace.Event) outcome.Blame {
+	voted := first.At
 	if voted < m.bootedAt {
 		// An earlier instance cast the first vote. Either it changed the vote, or a later one that restored it.
 		voter := m.instanceAt(voted)
 		if voter == nil {
 			return outcome.Blame{}
 		}
-		if b := m.earlier.blameVote(second, voted); b.Fact != "" {
+		if b := m.earlier.blameVote(second, first); b.Fact != "" {
 			return b
 		}
 		given := voter.of(VotedFor).lastChange(voted, nil)
@@ -278,7 +280,15 @@ func (m *Instance) blameVote(second sentMessage, voted time.Duration) outcome.Bl
 		voted = m.bootedAt
 	}
 
-	a := m.of(VotedFor).firstChange(func(a *assignment) bool { return voted < a.at && a.at <= second.event.At })
+	votes := m.of(VotedFor)
+	latest := votes.lastChange(second.event.At, nil)
+	a := votes.firstChange(func(a *assignment) bool { return voted < a.at && a.at <= second.event.At })
+	if a != nil && a == latest && a.at == second.event.At {
+		// This is the second vote. A delayed goroutine may have sent the first one after it was cleared. Some labs add a
+		// constant to the number of the candidate.
+		firstValue := a.value - candidateOf(second.event) + candidateOf(first)
+		a = votes.lastChange(a.at, func(a *assignment) bool { return a.hasBefore && a.before == firstValue })
+	}
 	if a == nil {
 		return outcome.Blame{}
 	}
@@ -292,13 +302,21 @@ func (m *Instance) blameVote(second sentMessage, voted time.Duration) outcome.Bl
 	switch {
 	case !isKnown || after != before:
 		return outcome.Blame{}
-	case a.at == second.event.At && second.grantsVote() && a.isBelow(m.of(VotedFor).lastChange(a.at, nil)):
+	case a.at == second.event.At && second.grantsVote() && a.isBelow(latest):
 		return blameFor(a, "replaced its vote in the call that granted the second one. RequestVote must refuse if the "+
 			"replica has voted for another candidate, and may forget that vote only for a later term").AsSoleCause()
 	case before < term: // the cause is that it did not adopt the term
 		return outcome.Blame{}
 	}
 	return blameFor(a, "changed the vote, although the term stayed the same")
+}
+
+// candidateOf returns the replica for which a request for votes or a granted vote is.
+func candidateOf(sent *trace.Event) int {
+	if sent.Message.Raft.Kind == raftiface.MessageRequestVote {
+		return sent.From
+	}
+	return sent.To
 }
 
 // isBelow reports whether an assignment was made by the function of another one, or by a function that it called. An

@@ -1,6 +1,7 @@
 package blame
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -107,3 +108,33 @@ func TestShorteningByADelayedHandler(t *testing.T) {
 }
 
 func labOf(o *rules.Observer) *Lab { return rules.Ask(o, Of) }
+
+// Replica 0 votes for itself, and later grants replica 2 a vote in the same term. Its own request is sent late.
+func TestVoteIsClearedBeforeItsRequestIsSent(t *testing.T) {
+	const none, me, rival = -1, 0, 2
+	blame := func(votes ...int) string {
+		now := time.Second
+		o := rules.Observe(rules.Config{Replicas: 3}, NewLab(3))
+		o.Begin(func() time.Duration { return now })
+		assign := func(field string, value int) {
+			statement := fmt.Sprint(field, " = ", value)
+			o.Assign(me, bubble.Assignment{Statement: statement, Field: field, Owner: o, Value: value})
+		}
+		assign("currentTerm", 1)
+		for _, vote := range votes {
+			assign("votedFor", vote)
+			now += time.Second
+		}
+		request := RequestVote(1, rules.Entry{})
+		first := &trace.Event{At: now, From: me, To: rival, Message: request}
+
+		now += time.Second
+		assign("votedFor", rival)
+		grant := &raftiface.Message{Kind: raftiface.MessageRequestVoteReply, Term: 1, Yes: true}
+		sent := &trace.Event{At: now, From: me, To: rival, Message: &trace.Message{Raft: grant}}
+		second := sentMessage{Message: grant, event: sent, accepted: request.Raft}
+		return labOf(o).instances[me].blameVote(second, first).Fact
+	}
+	require.Contains(t, blame(me, none), "`votedFor = -1`")
+	require.Contains(t, blame(me), "`votedFor = 2`")
+}

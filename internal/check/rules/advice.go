@@ -12,6 +12,8 @@ const (
 		"the same term (§5.2)"
 	compareLogs = "a voter must compare the terms of the last entries first, and the last indexes only if these " +
 		"terms are equal. Entries in its snapshot count, too (§5.4.1)"
+	keepOrCompareLogs = "first check that the voter still has that entry after its restart: " + keepAcrossCrash +
+		". If it has, the comparison is wrong: " + compareLogs
 	checkPrevious = "a follower may accept a request only if it has an entry at PrevLogIndex whose term is " +
 		"PrevLogTerm (Figure 2, AppendEntries, step 2)"
 	countVotes = "a candidate must count each voter once, only for the term of its request, and needs more than " +

@@ -33,6 +33,10 @@ func TestCausesNeedEvidence(t *testing.T) {
 			s.Restart(1)
 			s.Request(1, 2, RequestVote(2, Entry{}), nil)
 		}, "replica 1 crashed"},
+		"vote after a crash": {func(s *script) {
+			s.Restart(1)
+			s.Request(2, 1, RequestVote(2, Entry{}), Yes(2))
+		}, "replica 1 crashed"},
 		"old leader obeyed": {func(s *script) {
 			s.Elect(1, 2, ID(1, 1), 2, 3)
 			s.Request(1, 3, AppendEntries(2, ID(1, 1), 1, 2), Yes(2))

@@ -114,10 +114,14 @@ func checkRestriction(m *model, s sentMessage) *InvalidMessage {
 	if isDatagram && !r.isAheadOf(s.Term, r.candidateLogs[Ballot{Term: s.Term, Candidate: s.to}]) {
 		return nil
 	}
-	return s.invalid(r.lastEntry.event, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
+	had := r.lastEntry.event
+	invalid := s.invalid(had, "replica %d votes for replica %d in term %d. But replica %[2]d has %[4]s, "+
 		"and replica %[1]d had %[5]s at %.6[6]fs. No later leader has overwritten that entry",
-		s.from, s.to, s.request.Term, DescribeLog(s.request.Last),
-		DescribeEntry(r.lastEntry.entry), r.lastEntry.event.At.Seconds()).advise(compareLogs)
+		s.from, s.to, s.request.Term, DescribeLog(s.request.Last), DescribeEntry(r.lastEntry.entry), had.At.Seconds())
+	if crash := m.describeCrashSince(s.from, had.At); crash != "" {
+		return invalid.addCause(crash).advise(keepOrCompareLogs)
+	}
+	return invalid.advise(compareLogs)
 }
 
 // maxVoteRequestDelay is how long after a candidate's attempt to save its vote a delayed goroutine may send the first
