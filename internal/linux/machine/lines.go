@@ -4,6 +4,7 @@ import (
 	"debug/dwarf"
 	"debug/elf"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -52,7 +53,8 @@ func readDWARF(file string) *dwarf.Data {
 // findLine searches the line table. [dwarf.LineReader.SeekPC] requires ascending addresses, which a unit with several
 // sections does not have, for example because of C++ templates or cold code.
 func findLine(data *dwarf.Data, address uint64) string {
-	unit, err := data.Reader().SeekPC(address)
+	entries := data.Reader()
+	unit, err := entries.SeekPC(address)
 	if err != nil {
 		return ""
 	}
@@ -61,13 +63,47 @@ func findLine(data *dwarf.Data, address uint64) string {
 		return ""
 	}
 
+	own := ""
 	var row, next dwarf.LineEntry
 	for table.Next(&next) == nil {
 		hasSource := !row.EndSequence && row.File != nil && row.Line != 0
 		if hasSource && row.Address <= address && address < next.Address {
-			return fmt.Sprintf("%s:%d", row.File.Name, row.Line)
+			own = fmt.Sprintf("%s:%d", row.File.Name, row.Line)
+			break
 		}
 		row = next
 	}
-	return ""
+
+	// Go inlines calls such as Mutex.Lock, and a goroutine's trace needs the line of that call.
+	if unit.Val(dwarf.AttrLanguage) == languageGo {
+		if call := findInlinedCall(data, entries, address); call != nil {
+			file, _ := call.Val(dwarf.AttrCallFile).(int64)
+			if files := table.Files(); int(file) < len(files) && files[file] != nil {
+				return fmt.Sprintf("%s:%v", files[file].Name, call.Val(dwarf.AttrCallLine))
+			}
+		}
+	}
+	return own
+}
+
+// languageGo is DW_LANG_Go.
+const languageGo int64 = 0x16
+
+// findInlinedCall returns the outermost inlined call that contains an address, or nil. entries is at the beginning of
+// the unit that contains it.
+func findInlinedCall(data *dwarf.Data, entries *dwarf.Reader, address uint64) *dwarf.Entry {
+	contains := func(r [2]uint64) bool { return r[0] <= address && address < r[1] }
+	for {
+		entry, err := entries.Next()
+		if err != nil || entry == nil || entry.Tag == dwarf.TagCompileUnit {
+			return nil
+		}
+		ranges, _ := data.Ranges(entry)
+		switch {
+		case !slices.ContainsFunc(ranges, contains):
+			entries.SkipChildren()
+		case entry.Tag == dwarf.TagInlinedSubroutine:
+			return entry
+		}
+	}
 }

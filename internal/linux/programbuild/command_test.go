@@ -63,10 +63,12 @@ func TestCommand(t *testing.T) {
 			requireFailure(t, c.run.on(t, p), c.property, c.facts)
 		}
 	})
-	t.Run("a server that hangs has its threads", func(t *testing.T) {
+	t.Run("a Go server that hangs has its goroutines", func(t *testing.T) {
 		r := storeRun{bug: "deadlocks", steps: kills}.on(t, p)
 		requireFailure(t, r, outcome.ServiceLiveness, "context deadline exceeded")
-		require.Regexp(t, `thread "server" .* has been in epoll_pwait for`, r.Failure.Detail)
+		require.Regexp(t, `goroutine .*\n(\t.*\n)*\t.*Mutex.*\n\tmain\.\S+ \(.*/store/\w+\.go:\d+`, r.Failure.Detail)
+		require.NotContains(t, r.Failure.Detail, "epoll_pwait")
+		require.NotContains(t, r.Failure.Detail, "goexit1")
 	})
 	t.Run("an Init that hangs has its threads", func(t *testing.T) {
 		hanging := afterScript(p, "", "")

@@ -94,7 +94,7 @@ func (s *supervisor) beginStep() {
 	})
 
 	if wantsStacks {
-		devices.Report(protocol.Record{Kind: protocol.Stacks, Data: s.describeThreads()})
+		devices.Report(protocol.Record{Kind: protocol.Stacks, Data: s.describeStacks()})
 	}
 }
 

@@ -62,9 +62,19 @@ func (s *supervisor) reportCaller() int64 {
 	return id
 }
 
-// describeThreads returns the state and the stack trace of each thread, like a goroutine dump.
-func (s *supervisor) describeThreads() (text []byte) {
+// describeStacks returns the state and the stack trace of each thread. For a Go program, the goroutines take the
+// place of the threads that wait.
+func (s *supervisor) describeStacks() (text []byte) {
+	goroutines := map[int][]byte{} // by process
 	for _, t := range s.tasks.threads {
+		if _, isKnown := goroutines[t.pid]; !isKnown {
+			goroutines[t.pid] = t.describeGoroutines()
+			text = append(text, goroutines[t.pid]...)
+		}
+		if t.inSyscall && len(goroutines[t.pid]) > 0 {
+			continue
+		}
+
 		state := "runs"
 		if t.inSyscall {
 			var elapsed time.Duration
