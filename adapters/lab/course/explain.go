@@ -19,11 +19,13 @@ import (
 // addLocks names the mutexes for which goroutines have waited long when the run fails.
 func addLocks(f *outcome.Failure, locks []bubble.Lock) {
 	const maxLocks = 3
+	var texts []string
 	for _, lock := range locks[:min(len(locks), maxLocks)] {
-		if !slices.Contains(f.Causes, lock.Text) {
-			f.Causes = append(f.Causes, lock.Text)
+		if !slices.Contains(texts, lock.Text) {
+			texts = append(texts, lock.Text)
 		}
 	}
+	f.Causes = append(texts, f.Causes...)
 }
 
 // result requires r.mu. The checks see the events only now, because the size of the cluster was unknown before.

@@ -147,10 +147,15 @@ func (r *run) runInBubble() {
 		}
 	}
 
-	call := bubble.FindCall(r.test.Name[strings.LastIndex(r.test.Name, ".")+1:])
+	function := r.test.Name[strings.LastIndex(r.test.Name, ".")+1:]
+	call := bubble.FindCall(function)
 	what := fmt.Sprintf("%s has not ended after %v. Its state is %s", r.test.Name, timeout, call.Text)
+	var causes []string
+	for _, other := range bubble.FindCallsOfTest(function) {
+		causes = append(causes, "another goroutine of the test is in "+other)
+	}
 	r.end(&outcome.Failure{
-		Property: outcome.CourseTest, What: []string{what}, Places: call.Places,
+		Property: outcome.CourseTest, What: []string{what}, Causes: causes, Places: call.Places,
 		Detail: bubble.DescribeOtherGoroutines(),
 	})
 }

@@ -249,3 +249,28 @@ github.com/raftcheck/raftcheck/labrpc.(*Peer).Send(0xc000010000)
 	require.Equal(t, "example.com/raft.(*Raft).send (/src/raft.go:10)", Foreign(fmt.Sprintf(dump, "example.com/raft")))
 	require.Equal(t, InNode, Foreign(fmt.Sprintf(dump, "github.com/raftcheck/raftcheck/internal/sim/node")))
 }
+
+func TestCallsOfTest(t *testing.T) {
+	const dump = `goroutine 9 [chan send (durable), synctest bubble 3]:
+example.com/tester.Wait()
+	/src/tester/clients.go:50 +0x1
+example.com/lock.TestClients()
+	/src/lock/lock_test.go:70 +0x1
+github.com/raftcheck/raftcheck/adapters/lab/course.(*T).call()
+	/src/adapters/lab/course/t.go:39 +0x1
+
+goroutine 10 [sleep (durable), synctest bubble 3]:
+example.com/kv.(*Clerk).Get()
+	/src/kv/client.go:12 +0x1
+example.com/lock.(*Lock).Acquire()
+	/src/lock/lock.go:25 +0x1
+example.com/lock.oneClient()
+	/src/lock/lock_test.go:29 +0x1
+
+goroutine 11 [select (durable), synctest bubble 3]:
+example.com/kv.(*Server).serve()
+	/src/kv/server.go:7 +0x1
+`
+	want := []string{"example.com/lock.(*Lock).Acquire (/src/lock/lock.go:25), called at lock_test.go:29"}
+	require.Equal(t, want, callsOfTest(parseGoroutines(dump), "TestClients"))
+}

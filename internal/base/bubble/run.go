@@ -3,6 +3,7 @@ package bubble
 import (
 	"encoding/json"
 	"fmt"
+	"path"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -128,6 +129,24 @@ func FindCall(method string) Finding {
 		}
 	}
 	return Finding{}
+}
+
+// FindCallsOfTest returns the calls from a test file for which other goroutines of the test wait. It leaves out the
+// goroutine of the test function itself.
+func FindCallsOfTest(test string) []string { return callsOfTest(bubbleGoroutines(), test) }
+
+func callsOfTest(goroutines []goroutine, test string) (calls []string) {
+	for _, g := range goroutines {
+		stack := slices.DeleteFunc(slices.Clone(g.stack), func(f frame) bool { return !f.isForeign() })
+		i := slices.IndexFunc(stack, func(f frame) bool { return strings.Contains(f.position, "_test.go:") })
+		if i > 0 && !g.isCalledIn(test) {
+			called := stack[i-1]
+			calls = append(calls, fmt.Sprintf("%s (%s), called at %s",
+				called.function, called.position, path.Base(stack[i].position)))
+		}
+	}
+	slices.Sort(calls)
+	return slices.Compact(calls)
 }
 
 // An End is how a run ended.

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,7 +99,7 @@ func (c *courseCopy) copyPackage(pkg string) error {
 	c.errs[pkg] = nil
 	files, err := c.filesOf(pkg)
 	for _, f := range files {
-		err = errors.Join(err, c.copyFile(pkg, f, c.editsFor(pkg, f.source)))
+		err = cmp.Or(err, c.copyFile(pkg, f, c.editsFor(pkg, f.source))) // The files often share a missing import.
 	}
 	c.errs[pkg] = err
 	return err
