@@ -89,3 +89,13 @@ func withoutUsage(log []line) []line {
 	}
 	return log
 }
+
+// LastTime returns when the last line until the given time was printed, or 0 if there is none.
+func (l *Log) LastTime(until time.Duration) time.Duration {
+	for _, line := range slices.Backward(l.lines()) {
+		if line.at <= until {
+			return line.at
+		}
+	}
+	return 0
+}

@@ -17,10 +17,15 @@ const maxListedErrors = 6
 
 func (p *Prober) clientErrors() *workload.ErrorLog { return &p.workload.Process.Errors }
 
-// describeErrors lists the client's errors for the members since the given time, the latest first.
+// describeErrors lists the client's errors since the given time, the latest first. It leaves out those for servers that
+// are down, unless there are no others.
 func (p *Prober) describeErrors(since time.Duration) string {
 	entries := p.clientErrors().Since(since)
 	entries = slices.DeleteFunc(entries, func(e workload.ErrorEntry) bool { return p.sim.IsRetired(e.Server) })
+	isOfDownServer := func(e workload.ErrorEntry) bool { return !p.sim.IsUp(e.Server) }
+	if ofRunning := slices.DeleteFunc(slices.Clone(entries), isOfDownServer); len(ofRunning) > 0 {
+		entries = ofRunning
+	}
 	slices.SortStableFunc(entries, func(a, b workload.ErrorEntry) int { return cmp.Compare(b.LastAt, a.LastAt) })
 
 	text := "the client returned these errors:"

@@ -287,7 +287,11 @@ func (v *Validator) quoteLogs(r *record.Result) (quotes []string) {
 
 	within := v.quotedScope(r)
 	for _, i := range within.servers {
-		if s := v.cluster.Servers[i]; s.HasStarted() {
+		s := v.cluster.Servers[i]
+		switch last := s.Log.LastTime(within.to); {
+		case 0 < last && last < within.from-v.cluster.RecoveryTime(): // Such old lines are about something else.
+			quotes = append(quotes, fmt.Sprintf("%s has printed nothing since %.6fs", s.Name(), last.Seconds()))
+		case s.HasStarted():
 			quotes = append(quotes, s.QuoteLog(within.to))
 		}
 	}
