@@ -44,8 +44,9 @@ func (s *Sim) Explain(r *record.Result) *outcome.Failure {
 		s.explainStall(r),
 		r.Failure.Explanation(),
 		explain.OldTerm(r),
+		explain.Retry(r),
 		cause,
-		explain.Leaders(r),
+		explain.Leaders(r, s.noun()),
 		context,
 		explain.Path(r, nil),
 		known.Mechanisms(r),
@@ -65,7 +66,7 @@ func (s *Sim) Explain(r *record.Result) *outcome.Failure {
 
 // noun returns the word for a node.
 func (s *Sim) noun() string {
-	if s.system.IsSupervised {
+	if s.system.AreServers {
 		return "server"
 	}
 	return "replica"

@@ -101,6 +101,8 @@ func (c *Config) TimingSeed() uint64 {
 type Hooks struct {
 	// Rules says what the checks can see: Groups, Clients, Compacts and Bytes. [New] sets the other fields.
 	Rules rules.Config
+	// AreServers means that reports call the nodes servers, and not replicas.
+	AreServers bool
 	// IsSupervised means that nodes may end and start by themselves.
 	IsSupervised bool
 	// CanPad means that the system obeys [Sim.SnapshotPadding].

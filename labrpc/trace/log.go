@@ -28,6 +28,7 @@ type Log struct {
 	printed int     // bytes since the latest call of trimPrinted
 	hash    digest.Hash
 	kept    [][]Event // the latest of the closed events, in blocks
+	outages []Event   // the part of [Log.Outages] that is older than the kept events
 }
 
 // Add adds an event, which must not be older than the others. The order of events of one
@@ -161,6 +162,7 @@ func (l *Log) keep(e Event) {
 		l.kept = append(l.kept, make([]Event, 0, blockSize))
 	}
 	if len(l.kept) > limit/blockSize+1 {
+		l.outages = appendOutages(l.outages, l.kept[0])
 		l.kept = slices.Delete(l.kept, 0, 1)
 	}
 	latest := &l.kept[len(l.kept)-1]
@@ -186,4 +188,22 @@ func (l *Log) Len() int { return l.closed + len(l.instant) }
 func (l *Log) Events() []Event {
 	events := append(slices.Concat(l.kept...), l.sorted()...)
 	return events[max(0, len(events)-limit):]
+}
+
+// Outages returns all events of the kinds Halted, Booted and LinkChanged in order, even those that [Log.Events] lacks.
+func (l *Log) Outages() []Event {
+	outages := slices.Clone(l.outages)
+	for _, block := range l.kept {
+		outages = appendOutages(outages, block)
+	}
+	return appendOutages(outages, l.sorted())
+}
+
+func appendOutages(outages, events []Event) []Event {
+	for i := range events {
+		if kind := events[i].Kind; kind == Halted || kind == Booted || kind == LinkChanged {
+			outages = append(outages, events[i])
+		}
+	}
+	return outages
 }

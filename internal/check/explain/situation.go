@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/paths"
 	"github.com/raftcheck/raftcheck/internal/check/record"
@@ -25,9 +26,9 @@ type Situation struct {
 	since        time.Duration // the latest change of any kind
 }
 
-// SituationAt returns the situation just before a time. It is nil if the trace does not show it.
+// SituationAt returns the situation just before a time. It is nil if the run has no trace.
 func SituationAt(r *record.Result, noun string, at time.Duration) *Situation {
-	if r.Trace == nil || r.Trace.Len() > len(r.Trace.Events()) {
+	if r.Trace == nil {
 		return nil
 	}
 	s := &Situation{noun: noun, downSince: make([]time.Duration, r.Replicas), isUp: make([]bool, r.Replicas)}
@@ -35,7 +36,7 @@ func SituationAt(r *record.Result, noun string, at time.Duration) *Situation {
 	for range r.Replicas {
 		s.links = append(s.links, slices.Repeat([]string{trace.LinkOpen}, r.Replicas))
 	}
-	for _, e := range r.Trace.Events() {
+	for _, e := range r.Trace.Outages() {
 		if e.At >= at {
 			break
 		}
@@ -60,8 +61,6 @@ func (s *Situation) add(e trace.Event) {
 		if e.Text == trace.LinkOpen {
 			delete(s.blockedSince, [2]int{e.From, e.To})
 		}
-	default:
-		return
 	}
 	s.since = e.At
 }
@@ -163,7 +162,7 @@ func (s *Situation) sides() (sides [][]int) {
 	return sides
 }
 
-// AddSituation states the faults that were in force at a failure, and puts those at the time of a wrong answer's
+// AddSituation states the faults that were in force at a failure, and puts the faults at the time of a wrong answer's
 // operations among their steps. noun is the word for a node.
 func AddSituation(f *outcome.Failure, r *record.Result, noun string) {
 	s := SituationAt(r, noun, r.FailureTime())
@@ -181,8 +180,52 @@ func AddSituation(f *outcome.Failure, r *record.Result, noun string) {
 	}
 
 	if len(f.Path) > 0 {
-		steps := slices.Concat(SituationAt(r, noun, f.Path[0].At).faults(), s.faults(), f.Path)
-		slices.SortStableFunc(steps, func(a, b paths.Step) int { return cmp.Compare(a.At, b.At) })
-		f.Path = slices.Compact(steps)
+		f.Path = withFaults(f.Path, r, noun)
 	}
+}
+
+// maxFaultSteps is how many faults a path lists after its first step, and also before its last one.
+const maxFaultSteps = 4
+
+// withFaults adds to a path the faults that were in force at its first step, and what the scenario did from then on.
+func withFaults(path paths.Path, r *record.Result, noun string) paths.Path {
+	first, last := path[0], path[len(path)-1]
+	var during paths.Path
+	for _, e := range r.Faults() {
+		isStep := slices.ContainsFunc(path, func(step paths.Step) bool { return step.At == e.At }) // a restart
+		if first.At <= e.At && e.At <= last.At && !isStep {
+			during = append(during, paths.Step{At: e.At, Replica: e.From, Text: e.Text})
+		}
+	}
+	if omitted := len(during) - 2*maxFaultSteps; omitted > 1 {
+		gap := during[maxFaultSteps]
+		gap.Text = fmt.Sprintf("the scenario takes %d more actions, which the trace lists", omitted)
+		during = slices.Replace(during, maxFaultSteps, maxFaultSteps+omitted, gap)
+	}
+
+	steps := slices.Concat(SituationAt(r, noun, first.At).faults(), during, path)
+	slices.SortStableFunc(steps, func(a, b paths.Step) int { return cmp.Compare(a.At, b.At) })
+	return steps
+}
+
+// Retry names the last fault that came while a write was pending, if this write has taken effect twice.
+func Retry(r *record.Result) (e outcome.Explanation) {
+	wrong := r.Check.Contradiction
+	if r.Failure.Property != outcome.Linearizability || wrong == nil || wrong.Anomaly != checker.DuplicateWrite {
+		return e
+	}
+	i := slices.IndexFunc(r.History, func(op checker.Operation) bool { return op.ID == wrong.Culprit })
+	if i < 0 || r.History[i].Outcome != checker.Done {
+		return e
+	}
+	write := r.History[i]
+	for _, fault := range r.Injected {
+		isFault := func(e trace.Event) bool { return e.At == fault.At } // A shrunk run lists omitted faults, too.
+		if write.Call < fault.At && fault.At < write.Return && slices.ContainsFunc(r.Faults(), isFault) {
+			e.Causes = []string{fmt.Sprintf("a fault came while #%d was pending: %s at %.6fs. A write that is sent "+
+				"again needs an ID, so that it takes effect only once (thesis, §6.3)",
+				write.ID, fault.Text, fault.At.Seconds())}
+		}
+	}
+	return e
 }

@@ -1,11 +1,13 @@
 package explain
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/paths"
 	"github.com/raftcheck/raftcheck/internal/check/record"
@@ -58,6 +60,53 @@ func TestSituation(t *testing.T) {
 	r.Failure.Path = paths.Path{{At: 2 * time.Second, Text: "a write"}}
 	AddSituation(r.Failure, r, "server")
 	require.Equal(t, paths.Step{At: time.Second, Text: "a one-way partition cuts 0→1"}, r.Failure.Path[0])
+}
+
+func TestSituationOutlastsTheKeptEvents(t *testing.T) {
+	r := stalledRun(links(trace.LinkCut, [2]int{0, 1})...)
+	for r.Trace.Len() < 300_000 {
+		r.Trace.Add(trace.Event{At: time.Second + time.Duration(r.Trace.Len()), Kind: trace.Shown, To: -1})
+	}
+	require.Less(t, len(r.Trace.Events()), r.Trace.Len())
+	AddSituation(r.Failure, r, "server")
+	require.Equal(t, "a one-way partition cuts 0→1 since 1.000000s", r.Failure.Situation)
+}
+
+func TestFaultsAmongTheSteps(t *testing.T) {
+	steps := func(faults int) (texts []string) {
+		r := stalledRun()
+		for i := range faults + 2 { // The first and the last one are outside of the path.
+			r.Trace.Add(trace.Event{At: time.Duration(2*i + 2), Kind: trace.Fault, From: -1, Text: fmt.Sprint(i)})
+		}
+		path := paths.Path{{At: 3, Text: "write"}, {At: time.Duration(2*faults + 3), Text: "read"}}
+		for _, step := range withFaults(path, r, "server") {
+			texts = append(texts, step.Text)
+		}
+		return texts
+	}
+	require.Equal(t, []string{"write", "1", "2", "read"}, steps(2))
+
+	many := steps(30)
+	require.Equal(t, []string{"write", "1", "2", "3", "4"}, many[:5])
+	require.Contains(t, many[5], "22 more")
+	require.Equal(t, []string{"27", "28", "29", "30", "read"}, many[6:])
+}
+
+func TestFaultDuringADuplicatedWrite(t *testing.T) {
+	causes := func(at time.Duration, isOmitted bool) []string {
+		r := stalledRun()
+		r.Failure.Property = outcome.Linearizability
+		r.Check.Contradiction = &checker.Contradiction{Anomaly: checker.DuplicateWrite, Culprit: 7}
+		r.History = checker.History{{ID: 7, Call: time.Second, Return: 3 * time.Second, Outcome: checker.Done}}
+		r.Injected = []outcome.Fault{{At: at, Text: "a reset"}}
+		if !isOmitted {
+			r.Trace.Add(trace.Event{At: at, Kind: trace.Fault, From: -1, Text: "a reset"})
+		}
+		return Retry(r).Causes
+	}
+	require.Contains(t, causes(2*time.Second, false)[0], "#7 was pending: a reset")
+	require.Empty(t, causes(4*time.Second, false))
+	require.Empty(t, causes(2*time.Second, true))
 }
 
 func TestStall(t *testing.T) {

@@ -20,6 +20,7 @@ const manyRepeats = 10
 type stall struct {
 	*Situation
 	events []trace.Event
+	begin  time.Duration // later than the last change if the trace has lost its beginning
 	end    time.Duration
 	// patience is longer than any pause of a healthy cluster.
 	patience time.Duration
@@ -35,21 +36,26 @@ func Stall(r *record.Result, noun string, electionTimeout time.Duration) (e outc
 	if s.Situation == nil || s.end-s.since < s.patience {
 		return e
 	}
-	for _, event := range r.Trace.Events() {
-		isMessage := event.Message != nil && s.since <= event.At && event.At <= s.end
+	all := r.Trace.Events()
+	s.begin = s.since
+	if len(all) > 0 {
+		s.begin = max(s.since, all[0].At)
+	}
+	for _, event := range all {
+		isMessage := event.Message != nil && s.begin <= event.At && event.At <= s.end
 		isBetweenNodes := min(event.From, event.To) >= 0 && max(event.From, event.To) < r.Replicas
 		if isMessage && isBetweenNodes && s.areConnected(event.From, event.To) {
 			s.events = append(s.events, event)
 		}
 	}
 
-	if fact := cmp.Or(s.findUnanswered(r.Trace.Events()), s.findRepeated(), s.findSilence()); fact != "" {
+	if fact := cmp.Or(s.findUnanswered(all), s.findRepeated(), s.findSilence()); fact != "" {
 		e.Causes = []string{fact}
 	}
 	return e
 }
 
-// findUnanswered names the first request whose handler has not returned. all has the events of the whole run, which
+// findUnanswered names the first request whose handler has not returned. all has the events of the trace, which
 // show the methods that have replies.
 func (s stall) findUnanswered(all []trace.Event) string {
 	hasReplies := map[string]bool{}
@@ -143,7 +149,7 @@ func describeRequest(m *trace.Message) string {
 // findSilence says so if the largest connected group has stopped talking.
 func (s stall) findSilence() string {
 	group := s.LargestGroup()
-	last := s.since
+	last := s.begin
 	for _, e := range s.events {
 		if e.Kind == trace.Sent && slices.Contains(group, e.From) {
 			last = e.At

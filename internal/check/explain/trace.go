@@ -190,25 +190,25 @@ func OldTerm(r *record.Result) (e outcome.Explanation) {
 }
 
 // Leaders names the leaders at the time of a wrong answer.
-func Leaders(r *record.Result) (e outcome.Explanation) {
+func Leaders(r *record.Result, noun string) (e outcome.Explanation) {
 	if len(r.Events(trace.Shown)) == 0 { // A whole program may never show its state.
 		return e
 	}
 	switch r.Failure.Property {
 	case outcome.ReadIndex:
-		e.Context = []string{describeLeaders(r, r.Failure.At)}
+		e.Context = []string{describeLeaders(r, noun, r.Failure.At)}
 	case outcome.Linearizability:
-		e.Context = []string{describeLeaders(r, r.Check.Contradiction.At)}
+		e.Context = []string{describeLeaders(r, noun, r.Check.Contradiction.At)}
 	}
 	return e
 }
 
 // describeLeaders says which replicas were known to be leader at a time, and since when.
-func describeLeaders(r *record.Result, at time.Duration) string {
+func describeLeaders(r *record.Result, noun string, at time.Duration) string {
 	var leaders []string
 	for i, s := range r.StatusAt(at) {
 		if s.Leader {
-			leaders = append(leaders, fmt.Sprintf("replica %d (term %d, since %.6fs)", i, s.Term, s.Since.Seconds()))
+			leaders = append(leaders, fmt.Sprintf("%s %d (term %d, since %.6fs)", noun, i, s.Term, s.Since.Seconds()))
 		}
 	}
 	return fmt.Sprintf("observed leaders at %.6fs: %s", at.Seconds(), cmp.Or(strings.Join(leaders, ", "), "none"))

@@ -36,15 +36,16 @@ func TestDescribeLeaders(t *testing.T) {
 	for _, e := range events {
 		r.Trace.Add(e)
 	}
-	require.Equal(t, "observed leaders at 0.500000s: none", describeLeaders(r, 500*time.Millisecond))
+	leadersAt := func(at time.Duration) string { return describeLeaders(r, "replica", at) }
+	require.Equal(t, "observed leaders at 0.500000s: none", leadersAt(500*time.Millisecond))
 	require.Equal(t,
 		"observed leaders at 2.500000s: replica 0 (term 2, since 2.000000s), replica 2 (term 1, since 1.000000s)",
-		describeLeaders(r, 2500*time.Millisecond))
+		leadersAt(2500*time.Millisecond))
 	require.Equal(t,
-		"observed leaders at 3.000000s: replica 0 (term 2, since 2.000000s)", describeLeaders(r, 3*time.Second))
+		"observed leaders at 3.000000s: replica 0 (term 2, since 2.000000s)", leadersAt(3*time.Second))
 	require.Equal(t,
-		"observed leaders at 4.000000s: replica 0 (term 2, since 2.000000s)", describeLeaders(r, 4*time.Second))
-	require.Equal(t, "observed leaders at 5.000000s: none", describeLeaders(r, 5*time.Second))
+		"observed leaders at 4.000000s: replica 0 (term 2, since 2.000000s)", leadersAt(4*time.Second))
+	require.Equal(t, "observed leaders at 5.000000s: none", leadersAt(5*time.Second))
 }
 
 // Replica 0 has an entry of term 1 at index 2, and applies it after a request of the next leader.

@@ -10,7 +10,7 @@ import (
 	"github.com/raftcheck/raftcheck/checker"
 )
 
-// A Step is something that happened to an operation at a replica.
+// A Step is something that happened to an operation at a replica, or a fault. Replica may be -1 for a fault.
 type Step struct {
 	At      time.Duration `json:"at"`
 	Replica int           `json:"replica"`

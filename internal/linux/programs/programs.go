@@ -53,6 +53,7 @@ func connect(config sim.Config, cluster servers.Config) *Programs {
 			Compacts: true,
 			Bytes:    true,
 		},
+		AreServers:   true,
 		IsSupervised: true,
 
 		Begin:   p.begin,

@@ -147,7 +147,7 @@ func (e Evidence) describeSeeds() string {
 
 func (e Evidence) describeMessages() string {
 	if e.MessagesSeen == 0 {
-		return "no messages between replicas were checked"
+		return "no messages between nodes were checked"
 	}
 	text := fmt.Sprintf("%d of %s decoded; ", e.MessagesRead, plural(e.MessagesSeen, "message"))
 	if len(e.Missed) == 0 {

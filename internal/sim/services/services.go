@@ -76,14 +76,15 @@ func Run(t *testing.T, config sim.Config, service Setup, scenario func(c *Servic
 	c.paths = paths.NewRecorder(c.groups)
 	config.Implementation = service.Implementation()
 	c.Sim = sim.New(config, sim.Hooks{
-		Rules:   rules.Config{Groups: c.groups, Clients: maxClients, Compacts: service.MaxRaftState > 0},
-		Boot:    c.boot,
-		Monitor: func() { c.FollowMessages() },
-		Observe: c.observe,
-		Read:    c.paths.Read,
-		Settle:  c.settle,
-		History: func() checker.History { return c.pool.Recorder.History() },
-		Explain: c.explain,
+		Rules:      rules.Config{Groups: c.groups, Clients: maxClients, Compacts: service.MaxRaftState > 0},
+		AreServers: true,
+		Boot:       c.boot,
+		Monitor:    func() { c.FollowMessages() },
+		Observe:    c.observe,
+		Read:       c.paths.Read,
+		Settle:     c.settle,
+		History:    func() checker.History { return c.pool.Recorder.History() },
+		Explain:    c.explain,
 	})
 	workload := clients.DefaultBehavior
 	workload.TestsState = true
