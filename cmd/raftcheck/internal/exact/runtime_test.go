@@ -307,6 +307,31 @@ func TestExactTimePassesInLoops(t *testing.T) {
 	}
 }
 
+// A goroutine that applies a long log must not need more time in the simulation than on a real clock.
+func TestExactLongWorkIsNotSlowedDown(t *testing.T) {
+	if !bubble.IsExact() {
+		t.Skip("TestRuntime runs this test")
+	}
+	defer bubble.Loops()
+	const entries = 2000
+	var virtual time.Duration
+	began := time.Now()
+	progress := func() bubble.Progress { return bubble.Progress{} }
+	bubble.Run(t, 1, bubble.Limits{Timeout: time.Minute, Memory: 1000}, progress, func() {
+		began := time.Now()
+		var m sync.Mutex
+		for range entries {
+			hooks.Pause = true // as the watchdog does after seconds
+			m.Lock()
+			slices.Sort(rand.Perm(entries))
+			m.Unlock()
+		}
+		virtual = time.Since(began)
+	})
+	require.Positive(t, virtual)
+	require.Less(t, virtual, 2*time.Since(began))
+}
+
 // waits has all ways to wait for a duration.
 var waits = map[string]func(time.Duration){
 	"Sleep":    time.Sleep,

@@ -8,6 +8,9 @@ import "unsafe"
 // forever. The runtime therefore pauses a goroutine, which means putting it to sleep for loopPause,
 //   - if it calls functions that are typical of polling, such as Lock and time.Now, very often at one instant
 //   - if it runs for seconds, for example because it only loads an atomic variable.
+//
+// The second kind may also be honest work, such as applying a long log. As long as it makes such calls now and then, it
+// pauses only for as long as it has run, or it would miss deadlines that it meets on a real clock.
 const (
 	callsBeforePause   = 1 << 16 // more than correct code needs at one instant
 	callsInKnownLoop   = 1 << 10 // the same for a goroutine that has looped before
@@ -28,6 +31,7 @@ type goroutineCalls struct {
 	woke      int64  // the virtual time at which the latest pause ended
 
 	ranLong bool  // mustPreempt has asked pauseLoop to pause the goroutine
+	spun    int64 // the real nanoseconds that pauseLoop has seen it run since the latest countCall
 	pause   timer // wakes the goroutine after pauseLoop has parked it
 
 	wants    *lockHolder // the holder of the mutex that the goroutine waits for, or nil
@@ -87,6 +91,7 @@ func callsOf(gp *g) *goroutineCalls {
 		c.held = 0
 		c.loops = false
 		c.ranLong = false
+		c.spun = 0
 		c.hooked = false
 		c.isolated = false
 	}
@@ -102,6 +107,7 @@ func countCall() {
 		return
 	}
 	c := callsOf(gp)
+	c.spun = 0
 	if c.instant != gp.bubble.now {
 		c.instant = gp.bubble.now
 		c.count = 0
@@ -191,6 +197,9 @@ func mustPreempt(pp *p, tick *sysmontick, now int64, retaken *int) bool {
 	return tick.schedwhen+runBeforeOthers <= now
 }
 
+// bubblePausedAt is the real time of the latest pause by pauseLoop. A time slice can be much shorter than its limit.
+var bubblePausedAt int64
+
 // pauseLoop is called on the system stack when a goroutine is preempted. If the goroutine must pause, pauseLoop
 // parks it and does not return. A goroutine is only preempted while it has a processor, so pointers may be written.
 //
@@ -203,6 +212,13 @@ func pauseLoop(gp *g) {
 	loop := goroutineLoop{start: gp.startpc, preempted: true}
 	fpTracebackPCs(unsafe.Pointer(gp.sched.bp), loop.at[:])
 	addLoop(loop)
+	now := nanotime()
+	pause := min(max(1, now-bubblePausedAt), knownLoopTimeSlice)
+	bubblePausedAt = now
+	gp.calls.spun += pause
+	if gp.calls.spun > loopPause {
+		pause = loopPause
+	}
 	t := &gp.calls.pause
 	if t.f == nil {
 		t.init(goroutineReady, gp)
@@ -211,7 +227,10 @@ func pauseLoop(gp *g) {
 	// A fake timer is added to the bubble of the current g. That is g0 here, so it joins the bubble for the call.
 	system := getg()
 	system.bubble = gp.bubble
-	t.reset(gp.bubble.now+loopPause, 0)
+	late := bubbleLate
+	bubbleLate = 0 // It could be many times as long as the pause.
+	t.reset(gp.bubble.now+pause, 0)
+	bubbleLate = late
 	system.bubble = nil
 	gp.waitreason = waitReasonSleep
 	system.m.waitTraceBlockReason = traceBlockSleep
