@@ -118,7 +118,8 @@ func (r *run) explainStall(result *record.Result) outcome.Explanation {
 			now.FaultsEndedAt = e.At
 		}
 	}
-	if !slices.Contains(now.Connected, true) {
+	// Just after a fault, every cluster lags.
+	if !slices.Contains(now.Connected, true) || now.Now-now.FaultsEndedAt < timing.Election {
 		return outcome.Explanation{}
 	}
 	obstacles := explain.Obstacles(&result.Rules, now)

@@ -135,4 +135,8 @@ func TestStall(t *testing.T) {
 	require.Contains(t, causes(exchanges(snapshot, 60))[0], "the same request 59 times")
 	require.Contains(t, causes(exchanges(heartbeat, 30))[0], "replica 1 has not returned from the call of Raft.M")
 	require.Contains(t, causes(exchanges(heartbeat, 60)[:3])[0], "no message since 1.000000s")
+
+	storm := stalledRun(exchanges(snapshot, 60)...)
+	storm.Failure = &outcome.Failure{Property: outcome.ContractStuck, External: true, At: time.Minute}
+	require.Contains(t, Stall(storm, "replica", time.Second).Causes[0], "the same request 59 times")
 }

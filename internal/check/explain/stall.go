@@ -29,7 +29,9 @@ type stall struct {
 // Stall says what the connected nodes keep doing instead of making progress: a call that does not return, an exchange
 // that repeats, or nothing at all. It needs no model of the protocol, so it also explains what [Obstacles] cannot.
 func Stall(r *record.Result, noun string, electionTimeout time.Duration) (e outcome.Explanation) {
-	if r.Failure.Property.Class() != outcome.Liveness {
+	// A storm of requests can exhaust the limits of the simulator before the run's deadline.
+	isAtLimit := r.Failure.Property == outcome.ContractStuck && r.Failure.External
+	if r.Failure.Property.Class() != outcome.Liveness && !isAtLimit {
 		return e
 	}
 	s := stall{Situation: SituationAt(r, noun, r.Failure.At), end: r.Failure.At, patience: 2 * electionTimeout}
@@ -49,7 +51,11 @@ func Stall(r *record.Result, noun string, electionTimeout time.Duration) (e outc
 		}
 	}
 
-	if fact := cmp.Or(s.findUnanswered(all), s.findRepeated(), s.findSilence()); fact != "" {
+	fact := s.findRepeated()
+	if !isAtLimit {
+		fact = cmp.Or(s.findUnanswered(all), fact, s.findSilence())
+	}
+	if fact != "" {
 		e.Causes = []string{fact}
 	}
 	return e

@@ -185,3 +185,13 @@ func TestSummaryNamesTheStatement(t *testing.T) {
 		})
 	}
 }
+
+// This lab does not restore the index of its snapshot, so its leader sends one useless request forever.
+func TestSummaryNamesTheExchangeThatRepeats(t *testing.T) {
+	t.Parallel()
+	dir := checkoutOf(t, "2024",
+		"r.snapshot = persister.ReadSnapshot()", "r.disk.Base = 0\nr.snapshot = persister.ReadSnapshot()",
+		"reply.Hint))\n\tr.replicate()", "reply.Hint))")
+	catch(t, built(t, dir, "-run", "snapshot/"), "snapshot/InstallCrash$",
+		`since its crash at .*\n.*has sent the request that follows .* \d+ times.*\n.*\(raft.go:\d+ in Append\)`)
+}
