@@ -167,9 +167,6 @@ func (cl *port) describeRequests() string {
 			text += fmt.Sprintf("\n  the last reply from %s: %s", names, reply)
 		}
 	}
-	if absent := cl.c.Others(cl.c.AllConnected()...); len(absent) > 0 {
-		text += fmt.Sprintf("\n  down or disconnected: servers %v", absent)
-	}
 	return text + cl.describeRetries()
 }
 

@@ -85,8 +85,7 @@ func TestAsked(t *testing.T) {
 		`5 to server 0, 5 to server 1, 5 to server 2, 5 to server 3, 4 to server 4
   no reply from server 0 arrived before the call ended
   the last reply from server 1, server 2, server 4: {OK:false Value:""}
-  the last reply from server 3: {OK:true Value:""}
-  down or disconnected: servers [0]`, asked)
+  the last reply from server 3: {OK:true Value:""}`, asked)
 	require.Equal(t, 3, r.History[0].Replica)
 }
 

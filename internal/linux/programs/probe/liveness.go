@@ -31,7 +31,7 @@ func (p *Prober) diagnoseLiveness(format string, args ...any) outcome.Failure {
 
 	f := p.sim.Failure(outcome.ServiceLiveness, sim.Sprintf(format, args...))
 	f.Detail += stacks.String()
-	f.Causes = append(f.Causes, p.describeDownServers()...)
+	f.Causes = append(f.Causes, p.describeCrashLoops()...)
 
 	since := p.sim.Now() - p.timeout()/2 // Errors early in the wait may still be due to the faults.
 	f.Causes = append(f.Causes, p.faults.DescribeSetbacks(since)...)
@@ -58,17 +58,14 @@ func (p *Prober) diagnoseLiveness(format string, args ...any) outcome.Failure {
 	return f
 }
 
-// describeDownServers lists the servers that are in a crash loop or not running.
-func (p *Prober) describeDownServers() (causes []string) {
+// describeCrashLoops lists the servers that exit soon after each start.
+func (p *Prober) describeCrashLoops() (causes []string) {
 	for i, s := range p.cluster.Servers {
 		status := s.Status()
 		exits := status.QuickExits
 		startedRecently := p.sim.Now()-status.StartedAt < 2*servers.RestartDelay(exits)
-		switch {
-		case exits > 1 && startedRecently:
+		if exits > 1 && startedRecently {
 			causes = append(causes, fmt.Sprintf("server %d exited after each of its last %d starts", i, exits))
-		case s.HasStarted() && !p.sim.IsUp(i) && !p.sim.IsRetired(i):
-			causes = append(causes, fmt.Sprintf("server %d is not running", i))
 		}
 	}
 	return causes
