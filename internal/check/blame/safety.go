@@ -284,8 +284,8 @@ func (m *Instance) blameVote(second sentMessage, first *trace.Event) outcome.Bla
 	latest := votes.lastChange(second.event.At, nil)
 	a := votes.firstChange(func(a *assignment) bool { return voted < a.at && a.at <= second.event.At })
 	if a != nil && a == latest && a.at == second.event.At {
-		// This is the second vote. A delayed goroutine may have sent the first one after it was cleared. Some labs add a
-		// constant to the number of the candidate.
+		// This is the second vote. A delayed goroutine may have sent the first one after it was cleared. Some labs add
+		// a constant to the number of the candidate.
 		firstValue := a.value - candidateOf(second.event) + candidateOf(first)
 		a = votes.lastChange(a.at, func(a *assignment) bool { return a.hasBefore && a.before == firstValue })
 	}
