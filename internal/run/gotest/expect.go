@@ -1,6 +1,7 @@
 package gotest
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -36,6 +37,7 @@ func (e ExpectedFailure) Find(t *testing.T, build func() scenario.System) {
 		t.Fatalf("want a property as failures print it, such as %q; got %q", outcome.Linearizability, e.Property)
 	}
 
+	stopIfInterrupted(t) // A build can take minutes.
 	system := build()
 	// A child process runs the test function again to reach a later call. It must not repeat this search.
 	if IsClientProcess() || worker.Assigned() != nil {
@@ -78,6 +80,14 @@ func (e ExpectedFailure) trySeeds(t *testing.T, w worker.Worker) {
 			return
 		}
 	}
+	stopIfInterrupted(t)
 	t.Errorf("want a violation of %s in %s within %d seeds starting at %d, but no run showed one",
 		e.Property, w.Name(), e.Seeds, flags.seed)
+}
+
+func stopIfInterrupted(t *testing.T) {
+	t.Helper()
+	if interruptContext.Err() != nil {
+		t.Fatalf("interrupted (%v) before the search had ended", context.Cause(interruptContext))
+	}
 }
