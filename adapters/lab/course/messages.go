@@ -130,7 +130,7 @@ func Call(e *End, method string, args, reply any) (returned func(ok *bool)) {
 	r.pending[key] = append(r.pending[key], c)
 	r.record(trace.Event{Kind: trace.Sent, From: c.from, To: c.to, Message: c.request})
 	return func(ok *bool) {
-		r.finish(key, c, *ok && !e.sender.isDown, reply)
+		r.finish(key, c, e.sender, *ok, reply)
 		r.endIfKilled()
 	}
 }
@@ -160,8 +160,9 @@ func (r *run) describe(method string, request *trace.Message, content any) *trac
 }
 
 // finish records what has become of a call. If its handler was taken for that of an equal call, the two change places.
-func (r *run) finish(key requestKey, c *call, hasReply bool, reply any) {
+func (r *run) finish(key requestKey, c *call, sender *instance, ok bool, reply any) {
 	defer r.lock()()
+	hasReply := ok && !sender.isDown
 	equal := r.pending[key]
 	if hasReply && len(equal) > 1 {
 		got := &trace.Message{Method: c.request.Method, Request: c.request}

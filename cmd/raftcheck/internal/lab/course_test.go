@@ -14,6 +14,7 @@ import (
 	"github.com/raftcheck/raftcheck/internal/run/cli"
 	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/run/saved"
+	"github.com/raftcheck/raftcheck/internal/selftest/testenv"
 )
 
 // withTester adds directories of testdata/tester or testdata/daemons to a checkout.
@@ -162,6 +163,13 @@ func TestFailuresOfTheCoursesTests(t *testing.T) {
 			require.Empty(t, run.Divergence)
 		})
 	}
+}
+
+// The race detector also sees raftcheck's own code, here while a replica is killed during a call.
+func TestRestartsAreNoRace(t *testing.T) {
+	testenv.Long(t, "builds the runtime with the race detector")
+	r, stdout := resultsOf(t, "-race", "-run", "course/TestLossyRestarts", "-seeds", "30", courseLab(t))
+	require.Equal(t, results.Passed, r.Verdict(), stdout)
 }
 
 func TestWarningKeepsItsNumbers(t *testing.T) {
