@@ -27,6 +27,7 @@ var fewer = strings.NewReplacer(
 	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1",
 	"-for 10m", "-for 5s", "-for 2m", "-for 5s",
 	"raftcheck lab ", "raftcheck lab -for 0 -run InitialElection ",
+	"-run TestFigure8Unreliable3C -seeds 500", "-seeds 2", // The sample has none of the course's tests.
 	"run -- ", "run -run InitialElection -- ",
 	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection",
 	"-run kv/", "-run kv/OneClient",
