@@ -27,7 +27,9 @@ var fewer = strings.NewReplacer(
 	"seeds=1000", "seeds=2", "seeds=100", "seeds=2", "-seeds 400", "-seeds 2", "-seeds 20", "-seeds 1",
 	"-for 10m", "-for 5s", "-for 2m", "-for 5s",
 	"raftcheck lab ", "raftcheck lab -for 0 -run InitialElection ",
-	"-run TestFigure8Unreliable3C -seeds 500", "-seeds 2", // The sample has none of the course's tests.
+	// The sample's tester has other tests, and none for a service.
+	"TestFigure8Unreliable3C -seeds 500", "TestLossyRestarts3C -seeds 2",
+	"-tests ~/course -run 'kv/|course/(kvraft|rsm)'", "-run kv/OneClient",
 	"run -- ", "run -run InitialElection -- ",
 	"/|agreement/|reads/|persistence/|unreliable/|snapshot/|chaos/", "/InitialElection",
 	"-run kv/", "-run kv/OneClient",
@@ -46,8 +48,9 @@ git ls-files -co --exclude-standard | tar -c -T - | tar -x -C "$1/raftcheck"
 cp examples/external/*.go examples/process/python/node.py "$1/mine"
 cp checker/testdata/edn/linearizable.edn "$1/mine/history.edn"
 cp internal/selftest/corpus/election/vote-not-saved.patch "$1/tmp/patches"
-for dir in 6.5840/src mine/submission mine/class/alice; do
+for dir in 6.5840/src course mine/submission mine/class/alice; do
 	cp -r cmd/raftcheck/internal/lab/testdata/2024/src "$1/$dir"
+	cp -r cmd/raftcheck/internal/lab/testdata/tester/. "$1/$dir"
 done
 go -C "$1/mine" mod init example.com/mine
 `
@@ -95,7 +98,7 @@ func TestCommandsRun(t *testing.T) {
 			printed[page] += output
 		}
 	}
-	require.Equal(t, 2, strings.Count(printed["grading.md"], "score: 100\n"), printed["grading.md"])
+	require.Equal(t, 5, strings.Count(printed["grading.md"], "score: 100\n"), printed["grading.md"])
 
 	_, history, _ := strings.Cut(read(t, "histories.md"), "```json\n")
 	history, _, _ = strings.Cut(history, "```")
