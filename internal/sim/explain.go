@@ -44,7 +44,6 @@ func (s *Sim) Explain(r *record.Result) *outcome.Failure {
 		s.explainStall(r),
 		r.Failure.Explanation(),
 		explain.OldTerm(r),
-		explain.Retry(r),
 		cause,
 		explain.Leaders(r, s.noun()),
 		context,

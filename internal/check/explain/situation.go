@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/paths"
 	"github.com/raftcheck/raftcheck/internal/check/record"
@@ -206,26 +205,4 @@ func withFaults(path paths.Path, r *record.Result, noun string) paths.Path {
 	steps := slices.Concat(SituationAt(r, noun, first.At).faults(), during, path)
 	slices.SortStableFunc(steps, func(a, b paths.Step) int { return cmp.Compare(a.At, b.At) })
 	return steps
-}
-
-// Retry names the last fault that came while a write was pending, if this write has taken effect twice.
-func Retry(r *record.Result) (e outcome.Explanation) {
-	wrong := r.Check.Contradiction
-	if r.Failure.Property != outcome.Linearizability || wrong == nil || wrong.Anomaly != checker.DuplicateWrite {
-		return e
-	}
-	i := slices.IndexFunc(r.History, func(op checker.Operation) bool { return op.ID == wrong.Culprit })
-	if i < 0 || r.History[i].Outcome != checker.Done {
-		return e
-	}
-	write := r.History[i]
-	for _, fault := range r.Injected {
-		isFault := func(e trace.Event) bool { return e.At == fault.At } // A shrunk run lists omitted faults, too.
-		if write.Call < fault.At && fault.At < write.Return && slices.ContainsFunc(r.Faults(), isFault) {
-			e.Causes = []string{fmt.Sprintf("a fault came while #%d was pending: %s at %.6fs. A write that is sent "+
-				"again needs an ID, so that it takes effect only once (thesis, §6.3)",
-				write.ID, fault.Text, fault.At.Seconds())}
-		}
-	}
-	return e
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/raftcheck/raftcheck/checker"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/paths"
 	"github.com/raftcheck/raftcheck/internal/check/record"
@@ -90,23 +89,6 @@ func TestFaultsAmongTheSteps(t *testing.T) {
 	require.Equal(t, []string{"write", "1", "2", "3", "4"}, many[:5])
 	require.Contains(t, many[5], "22 more")
 	require.Equal(t, []string{"27", "28", "29", "30", "read"}, many[6:])
-}
-
-func TestFaultDuringADuplicatedWrite(t *testing.T) {
-	causes := func(at time.Duration, isOmitted bool) []string {
-		r := stalledRun()
-		r.Failure.Property = outcome.Linearizability
-		r.Check.Contradiction = &checker.Contradiction{Anomaly: checker.DuplicateWrite, Culprit: 7}
-		r.History = checker.History{{ID: 7, Call: time.Second, Return: 3 * time.Second, Outcome: checker.Done}}
-		r.Injected = []outcome.Fault{{At: at, Text: "a reset"}}
-		if !isOmitted {
-			r.Trace.Add(trace.Event{At: at, Kind: trace.Fault, From: -1, Text: "a reset"})
-		}
-		return Retry(r).Causes
-	}
-	require.Contains(t, causes(2*time.Second, false)[0], "#7 was pending: a reset")
-	require.Empty(t, causes(4*time.Second, false))
-	require.Empty(t, causes(2*time.Second, true))
 }
 
 func TestStall(t *testing.T) {
