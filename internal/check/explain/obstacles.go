@@ -208,9 +208,6 @@ func (o *obstacles) addRejections(leader, follower int, r rules.RejectionStreak)
 	applied := o.Replicas[follower].Applied
 	fact := fmt.Sprintf("replica %d, the leader, makes no progress with replica %d, which has rejected entries "+
 		"%d times in a row, and has applied entries up to index %d", leader, follower, r.Requests, applied)
-	if f := o.Replicas[follower]; o.AcksRead && 0 < f.AcknowledgedAt && f.AcknowledgedAt < f.HaltedAt {
-		fact += fmt.Sprintf(". It has accepted no new entry since its crash at %.6fs", f.HaltedAt.Seconds())
-	}
 	if r.Snapshots > 0 {
 		fact += fmt.Sprintf(". The leader has sent %d snapshots in the meantime, the last one up to index %d",
 			r.Snapshots, r.SnapshotIndex)

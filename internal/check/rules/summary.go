@@ -113,7 +113,6 @@ type Replica struct {
 	Shown   State // the latest result of GetState
 	Applied int   // the last index that it has applied since its start
 
-	HaltedAt        time.Duration // of its last crash, or 0
 	HighestTerm     int           // in its own messages
 	TermBeforeCrash int           // what it had to save before its last crash
 	RequestTerm     int           // the highest term of a request to its current instance
@@ -151,7 +150,7 @@ func (c *Checker) Replica(number int) Replica {
 
 func (c *Checker) summarizeReplica(number int, r *replica) Replica {
 	summary := Replica{
-		Activity: r.Activity, Shown: c.shown[number], HaltedAt: r.haltedAt,
+		Activity: r.Activity, Shown: c.shown[number],
 		HighestTerm: r.highest.term, TermBeforeCrash: r.beforeCrash.term,
 		RequestTerm: r.requestTerm, LeaderTerm: r.leaderTerm,
 		HigherTerm: r.higherTermReply.term, HigherTermAt: r.higherTermReply.at,

@@ -193,5 +193,5 @@ func TestSummaryNamesTheExchangeThatRepeats(t *testing.T) {
 		"r.snapshot = persister.ReadSnapshot()", "r.disk.Base = 0\nr.snapshot = persister.ReadSnapshot()",
 		"reply.Hint))\n\tr.replicate()", "reply.Hint))")
 	catch(t, built(t, dir, "-run", "snapshot/"), "snapshot/InstallCrash$",
-		`since its crash at .*\n.*has sent the request that follows .* \d+ times.*\n.*\(raft.go:\d+ in Append\)`)
+		`has sent the request that follows .* \d+ times.*\n.*\(raft.go:\d+ in Append\)`)
 }
