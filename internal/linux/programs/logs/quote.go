@@ -90,7 +90,7 @@ func withoutUsage(log []line) []line {
 	return log
 }
 
-// LastTime returns when the last line until the given time was printed, or 0 if there is none.
+// LastTime returns the time of the latest line that is not later than until, or 0.
 func (l *Log) LastTime(until time.Duration) time.Duration {
 	for _, line := range slices.Backward(l.lines()) {
 		if line.at <= until {

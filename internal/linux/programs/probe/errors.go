@@ -17,8 +17,8 @@ const maxListedErrors = 6
 
 func (p *Prober) clientErrors() *workload.ErrorLog { return &p.workload.Process.Errors }
 
-// describeErrors lists the client's errors since the given time, the latest first. It leaves out those for servers that
-// are down, unless there are no others.
+// describeErrors lists the client's errors since the given time, the latest first. If running servers have errors, it
+// lists only theirs.
 func (p *Prober) describeErrors(since time.Duration) string {
 	entries := p.clientErrors().Since(since)
 	entries = slices.DeleteFunc(entries, func(e workload.ErrorEntry) bool { return p.sim.IsRetired(e.Server) })
