@@ -42,7 +42,7 @@ func (r *Results) AllNotes() (texts []string) {
 // rankedNotes returns all notes, most important first. Within a priority, excused runs and missed target states follow
 // the other notes about runs, because the verdict line counts them anyway.
 func (r *Results) rankedNotes() []Note {
-	notes := slices.Concat(r.unreadableNote(), r.Notes, r.ignoredNotes(), r.hintNotes(),
+	notes := slices.Concat(r.unreadableNote(), r.Notes, r.ignoredNotes(), r.noSnapshotNote(), r.hintNotes(),
 		r.notReachedNote(), r.excuseNotes(), r.fewSeedsNote(), r.rareLinesNote(), r.programNotes())
 	slices.SortStableFunc(notes, func(a, b Note) int { return cmp.Compare(b.Priority, a.Priority) })
 	return notes
@@ -107,6 +107,17 @@ func (r *Results) excuseNotes() (notes []Note) {
 	return notes
 }
 
+// noSnapshotNote says so if no pass of a program has shown a snapshot.
+func (r *Results) noSnapshotNote() []Note {
+	e := r.Evidence().Program
+	hasPeers := func(run Run) bool { return run.Program != nil && run.Failure == nil && run.Replicas > 1 }
+	passes := countRuns(r.Runs, hasPeers)
+	if passes == 0 || e.RunsWithoutSnapshot < passes || r.Verdict() == Failed {
+		return nil
+	}
+	return []Note{{Text: "no message or file name showed a snapshot. Let the servers take one after about 50 writes"}}
+}
+
 // programNotes names the checks of a program that no run has made.
 func (r *Results) programNotes() (notes []Note) {
 	e := r.Evidence().Program
@@ -121,11 +132,6 @@ func (r *Results) programNotes() (notes []Note) {
 	if incomplete := r.Evidence().incompleteGuarantees(); len(incomplete) > 0 {
 		const format = "no run could complete these checks: %s (see docs/reference/faults.md)"
 		notes = append(notes, Note{Text: fmt.Sprintf(format, strings.Join(incomplete, ", "))})
-	}
-	hasPeers := func(run Run) bool { return run.Program != nil && run.Failure == nil && run.Replicas > 1 }
-	if e.RunsWithoutSnapshot > 0 && e.RunsWithoutSnapshot == countRuns(r.Runs, hasPeers) {
-		notes = append(notes, Note{Text: "no message or file name showed a snapshot. If the servers have snapshots, " +
-			"let them take one after about 50 writes"})
 	}
 	if e.IsCommand && e.DivergedSeeds == 0 && e.ReproducedSyscalls == 0 {
 		notes = append(notes, Note{Text: "determinism was not checked, because that needs the scenario NoFaults"})

@@ -146,13 +146,13 @@ func (v *Validator) describeDecoding(r *record.Result) []string {
 		return []string{"the messages between the servers were not checked, only what clients saw"}
 	}
 
-	note := "the messages between the servers were not checked, because Program.Decode is not set"
+	note := "the messages between the servers were not checked; set Program.Decode"
 	if v.cluster.Program.IsLibrary() {
 		note = "the messages between the servers were not checked; call Node.Report, or set Library.Decode"
 	}
 	for _, d := range shippedDecoders {
 		if machine.HasFunction(v.cluster.Program.Binaries.Main, d.transport) {
-			note += ". The servers contain a transport that " + d.name + " reads"
+			return []string{"the messages between the servers were not checked; try setting Decode to " + d.name}
 		}
 	}
 	return []string{note}
