@@ -77,6 +77,13 @@ func (f frame) name() string {
 // isForeign reports whether the frame belongs to the implementation, or to a library that it uses.
 func (f frame) isForeign() bool { return !f.isStandard() && !f.isOwn() }
 
+// Classify reports whether a frame of a Go stack belongs to raftcheck, or to the implementation. A frame of the
+// standard library belongs to neither.
+func Classify(function, position string) (isOwn, isForeign bool) {
+	f := frame{function: function, position: position}
+	return f.isOwn(), f.isForeign()
+}
+
 // testedDirs are the directories of this module whose code runs as an implementation, at least in tests. All other
 // directories are raftcheck's own, so a new package needs no entry here.
 var testedDirs = []string{"raft", "examples", "adapters", "cmd", "docs", "internal/selftest", "internal/sim/node"}

@@ -16,18 +16,21 @@ var receiver atomic.Pointer[func(line string)]
 // CaptureOutput calls f for each line that the implementation prints from now on, until stop is called. f is called by
 // the goroutine that prints. Without the runtime of raftcheck exact, it only gets the lines of package log.
 func CaptureOutput(f func(line string)) (stop func()) {
-	capture()
+	if !isExact {
+		captureLog()
+	}
 	receiver.Store(&f)
 	return func() { receiver.CompareAndSwap(&f, nil) }
 }
 
-var capture = sync.OnceFunc(func() {
+// Every write to a file reads the hook without a lock, so it must be set before other goroutines start.
+func init() {
 	if isExact {
 		hooks.Printed = pass
-	} else {
-		log.SetOutput(writer{log.Writer()})
 	}
-})
+}
+
+var captureLog = sync.OnceFunc(func() { log.SetOutput(writer{log.Writer()}) })
 
 type writer struct{ to io.Writer }
 

@@ -8,10 +8,13 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
 // TestExactReceive prints in several ways. Package exact also runs this test with the changed runtime.
 func TestExactReceive(t *testing.T) {
+	require.Equal(t, IsExact(), hooks.Printed != nil, "setting the hook later would race with writes to other files")
 	synctest.Test(t, func(t *testing.T) {
 		var lines []string
 		stop := CaptureOutput(func(line string) { lines = append(lines, line) })

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/raftcheck/raftcheck/internal/base/bubble"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 )
 
@@ -29,6 +30,10 @@ func Failure(report string) *outcome.Failure {
 	case goRaceTitle.MatchString(title), strings.Contains(title, "ThreadSanitizer: data race"):
 		f.Property = outcome.NoRace
 		addAccesses(f, report)
+		if isOwnRace(report) {
+			f.Property = outcome.Harness
+			f.What = append([]string{"raftcheck's own code has a data race, in which yours takes no part"}, f.What...)
+		}
 	case sanitizerTitle.MatchString(title):
 		match := sanitizerTitle.FindStringSubmatch(title)
 		f.Quote = match[1] + ": " + addressSuffix.ReplaceAllString(match[2], "")
@@ -62,6 +67,24 @@ func addAccesses(f *outcome.Failure, report string) {
 		f.What = append(f.What, match[1]+" in "+at.String())
 		f.Places = append(f.Places, at.place())
 	}
+}
+
+// isOwnRace reports whether raftcheck made both accesses of a data race, and the implementation asked for neither.
+func isOwnRace(report string) bool {
+	accesses := access.FindAllStringSubmatch(report, 2)
+	return len(accesses) == 2 && isOwnStack(accesses[0][2]) && isOwnStack(accesses[1][2])
+}
+
+// isOwnStack reports whether a Go stack has frames of raftcheck, and none of the implementation.
+func isOwnStack(stack string) (hasOwn bool) {
+	for _, match := range goFrame.FindAllStringSubmatch(stack, -1) {
+		isOwn, isForeign := bubble.Classify(match[1], match[2])
+		if isForeign {
+			return false
+		}
+		hasOwn = hasOwn || isOwn
+	}
+	return hasOwn
 }
 
 // A frame is a function, and its line or the offset in its executable.

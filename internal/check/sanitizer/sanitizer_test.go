@@ -1,10 +1,12 @@
 package sanitizer
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/base/project"
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 )
 
@@ -53,5 +55,27 @@ func TestFirstLineDecides(t *testing.T) {
 		f := Failure(Find(line))
 		require.Equal(t, want, f.Property)
 		require.NotEmpty(t, f.What)
+	}
+}
+
+func TestOnlyARaceWithTheImplementationFailsIt(t *testing.T) {
+	const (
+		standard = "  os.(*File).Write()\n      os/file.go:212 +0x5a\n"
+		own      = "  " + project.Module + "/labrpc.encode()\n      /raftcheck/labrpc/codec.go:26 +0x3c\n"
+		foreign  = "  example.com/raft.(*Raft).send()\n      /lab/raft.go:95 +0x14a\n"
+		report   = "WARNING: DATA RACE\nRead at 0x01 by goroutine 13:\n%s\n" +
+			"Previous write at 0x01 by goroutine 16:\n%s\nGoroutine 13 (running) created at:\n" + foreign
+	)
+	for _, test := range []struct {
+		name, read, write string
+		want              outcome.Property
+	}{
+		{"both in raftcheck", standard + own, own, outcome.Harness},
+		{"one in the implementation", own, foreign, outcome.NoRace},
+		{"one for the implementation", own + foreign, own, outcome.NoRace},
+		{"one in the standard library alone", standard, own, outcome.NoRace},
+		{"one without a stack", own, "  [failed to restore the stack]\n", outcome.NoRace},
+	} {
+		require.Equal(t, test.want, Failure(fmt.Sprintf(report, test.read, test.write)).Property, test.name)
 	}
 }
