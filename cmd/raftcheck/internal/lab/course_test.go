@@ -71,6 +71,19 @@ func TestPartsChooseTheCoursesTests(t *testing.T) {
 		[]string{partOfTest("TestReElection"), partOfTest("TestBackup"), partOfTest("TestPersist1")})
 }
 
+// A service is a later lab, so it would cost a finished Raft points.
+func TestPartsChooseNoService(t *testing.T) {
+	dir := courseLab(t)
+	for _, part := range []string{partA, partB, partC, partD} {
+		o, err := parse([]string{"-part", part, dir}, os.Stderr)
+		require.NoError(t, err)
+		for _, name := range o.Chosen() {
+			suite, _, _ := strings.Cut(name, "/")
+			require.False(t, isService(suite), "-part %s has chosen %s", part, name)
+		}
+	}
+}
+
 func TestTestFilesAreSortedByWhatTheyUse(t *testing.T) {
 	dir := courseLab(t)
 	for name, code := range map[string]string{

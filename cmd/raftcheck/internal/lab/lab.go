@@ -163,7 +163,7 @@ func (o *options) failingTime() time.Duration {
 func (o *options) isBeforePersistence() bool { return o.part == partA || o.part == partB }
 
 // isInPart reports whether a Raft can pass a scenario after the part of the lab that is tested.
-func (o *options) isInPart(sc scenario.Scenario) bool {
+func (o *options) isInPart(suite string, sc scenario.Scenario) bool {
 	if o.part == "" {
 		return true
 	}
@@ -172,7 +172,7 @@ func (o *options) isInPart(sc scenario.Scenario) bool {
 		return test.part != "" && test.part <= o.part || o.isPartFound && test.isSingle()
 	}
 	switch {
-	case sc.Service != nil:
+	case isService(suite):
 		return o.isPartFound && sc.Replicas == 1
 	case o.part == partA:
 		return sc.ElectionsOnly
@@ -186,7 +186,7 @@ func (o *options) isInPart(sc scenario.Scenario) bool {
 func (o *options) laterScenarios() (skipped []results.Skipped, err error) {
 	all := o.Flags
 	chosen := o.Chosen()
-	err = all.Choose(func(scenario.Scenario) bool { return true })
+	err = all.Choose(launch.AnyScenario)
 	for _, name := range all.Chosen() {
 		if suite, short, _ := strings.Cut(name, "/"); !slices.Contains(chosen, name) {
 			skipped = append(skipped, results.Skipped{

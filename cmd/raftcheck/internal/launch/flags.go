@@ -60,10 +60,16 @@ func (f *Flags) Define(flags *flag.FlagSet) {
 	f.Options.Define(flags, "")
 }
 
+// A Filter reports whether a scenario of a suite may be selected.
+type Filter func(suite string, sc scenario.Scenario) bool
+
+// AnyScenario is the [Filter] that leaves out nothing.
+func AnyScenario(string, scenario.Scenario) bool { return true }
+
 // Check validates the flags and selects the scenarios among those for which may
 // returns true. It creates the directory for results if the user names one, and
 // deletes the results of an earlier run there.
-func (f *Flags) Check(may func(scenario.Scenario) bool) (err error) {
+func (f *Flags) Check(may Filter) (err error) {
 	if err := f.checkSeeds(); err != nil {
 		return err
 	}
@@ -126,7 +132,7 @@ func (f *Flags) checkSeeds() error {
 }
 
 // Choose selects the scenarios again, among those for which may returns true.
-func (f *Flags) Choose(may func(scenario.Scenario) bool) (err error) {
+func (f *Flags) Choose(may Filter) (err error) {
 	f.chosen, err = f.choose(may)
 	return err
 }
@@ -155,7 +161,7 @@ type suite struct {
 }
 
 // choose returns the scenarios that -run matches. It is an error if an alternative of the pattern matches nothing.
-func (f *Flags) choose(may func(scenario.Scenario) bool) (all []suite, err error) {
+func (f *Flags) choose(may Filter) (all []suite, err error) {
 	available := f.available(may)
 	var names []string
 	for _, s := range available {
@@ -240,7 +246,7 @@ func (f *Flags) scheduled() (suite string, subject schedule.System) {
 }
 
 // available returns the scenarios to choose from.
-func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
+func (f *Flags) available(may Filter) (all []suite) {
 	if f.Schedule != "" {
 		name, _ := f.scheduled()
 		return []suite{{name, []string{schedule.FileScenario}}}
@@ -248,12 +254,12 @@ func (f *Flags) available(may func(scenario.Scenario) bool) (all []suite) {
 	for _, s := range f.suites() {
 		available := suite{name: s.Name}
 		for _, r := range f.regressions {
-			if r.Suite == s.Name && may(r.Scenario) {
+			if r.Suite == s.Name && may(s.Name, r.Scenario) {
 				available.scenarios = append(available.scenarios, r.Name)
 			}
 		}
 		for _, sc := range s.Scenarios {
-			if may(sc) {
+			if may(s.Name, sc) {
 				available.scenarios = append(available.scenarios, sc.Name)
 			}
 		}

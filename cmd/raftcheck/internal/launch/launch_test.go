@@ -18,11 +18,8 @@ import (
 	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/run/runfile"
 	"github.com/raftcheck/raftcheck/internal/run/saved"
-	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/raftiface"
 )
-
-func all(scenario.Scenario) bool { return true }
 
 // parse returns the flags that arguments set, and the other arguments.
 func parse(t *testing.T, args ...string) (f *Flags, rest []string) {
@@ -52,7 +49,7 @@ func TestChoose(t *testing.T) {
 		{"snapshot/Install", []suite{{"snapshot", []string{"Install"}}}}, // not InstallCrash
 	} {
 		f, _ := parse(t, "-run", c.run)
-		chosen, err := f.choose(all)
+		chosen, err := f.choose(AnyScenario)
 		require.NoError(t, err)
 		require.Equal(t, c.chosen, chosen, c.run)
 	}
@@ -77,7 +74,7 @@ func TestWrongFlags(t *testing.T) {
 		{"-run a/b/c", "-run a/b/c matches no scenario; docs/scenarios.md lists them"},
 	} {
 		f, _ := parse(t, strings.Fields(c.args)...)
-		require.ErrorContains(t, f.Check(all), c.says)
+		require.ErrorContains(t, f.Check(AnyScenario), c.says)
 	}
 }
 
@@ -85,7 +82,7 @@ func TestCheckDeletesOldResults(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "results")
 	require.NoError(t, results.Append(dir, results.Line{Problem: &results.Problem{Where: "before"}}))
 	f, _ := parse(t, "-o", dir)
-	require.NoError(t, f.Check(all))
+	require.NoError(t, f.Check(AnyScenario))
 	r, err := results.Read(dir)
 	require.NoError(t, err)
 	require.Empty(t, r.Problems)
@@ -94,7 +91,7 @@ func TestCheckDeletesOldResults(t *testing.T) {
 // execute runs scenarios with a shell script as their worker, and returns the output.
 func execute(t *testing.T, target Target, script string, args ...string) (exit int, stdout string) {
 	f, _ := parse(t, append(args, "-o", t.TempDir())...)
-	require.NoError(t, f.Check(all))
+	require.NoError(t, f.Check(AnyScenario))
 	defer f.Close()
 	target.Tested, target.Raft = "script", raftiface.Implementation{Name: "script"}
 	target.Worker = func(string) []string { return []string{"sh", "-c", script} }
@@ -210,7 +207,7 @@ func TestSeedsAndMore(t *testing.T) {
 		f, flags := &Flags{Selection: cli.Selection{Extra: time.Minute}}, flag.NewFlagSet("test", flag.ContinueOnError)
 		f.Define(flags)
 		require.NoError(t, flags.Parse(strings.Fields(args)))
-		require.NoError(t, f.Check(all))
+		require.NoError(t, f.Check(AnyScenario))
 		require.Equal(t, want, []any{int(f.Seeds), f.Extra}, args)
 	}
 }
@@ -243,7 +240,7 @@ func TestRegressionOfAnotherSuiteIsNoted(t *testing.T) {
 	}
 	dir := filepath.Join(f.RegressionsBase, saved.RegressionsDir, "old")
 	require.NoError(t, runfile.WriteDir(dir, map[string][]byte{runfile.ReplayName: failure.Encode()}))
-	require.NoError(t, f.Check(all))
+	require.NoError(t, f.Check(AnyScenario))
 	f.chosen = nil // The note needs no runs.
 	defer f.Close()
 

@@ -27,7 +27,6 @@ import (
 	"github.com/raftcheck/raftcheck/internal/run/results"
 	"github.com/raftcheck/raftcheck/internal/run/saved"
 	"github.com/raftcheck/raftcheck/internal/run/worker"
-	"github.com/raftcheck/raftcheck/internal/scenario"
 	"github.com/raftcheck/raftcheck/internal/scenario/catalog"
 )
 
@@ -100,7 +99,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 	f.Program = &suite
 	f.RegressionsBase = filepath.Dir(name)
 	defer f.Close()
-	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
+	if err := f.Check(launch.AnyScenario); err != nil {
 		return cli.NotChecked, err
 	}
 	return f.Execute(ctx, launch.Target{

@@ -75,7 +75,7 @@ func test(ctx context.Context, args []string, stdout io.Writer) (exit int, err e
 		return cli.NotChecked, err
 	}
 	defer f.Close()
-	if err := f.Check(func(scenario.Scenario) bool { return true }); err != nil {
+	if err := f.Check(launch.AnyScenario); err != nil {
 		return cli.NotChecked, err
 	}
 	self, err := os.Executable()
