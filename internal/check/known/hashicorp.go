@@ -276,8 +276,9 @@ func (v *failureTrace) isFromSuccessor(m *trace.Message) bool {
 	if request == nil {
 		return false
 	}
-	leadsAgain := slices.ContainsFunc(v.sentBy(request.from), func(x *exchange) bool {
-		return rules.IsReplication(&x.Message) && x.Term > request.Term && x.begin <= request.begin
+	leadsAgain := slices.ContainsFunc(v.sent, func(x *exchange) bool { // The sender may have restarted since.
+		isOfLaterTerm := rules.IsReplication(&x.Message) && x.Term > request.Term
+		return x.from == request.from && isOfLaterTerm && x.begin <= request.begin
 	})
 	return leadsAgain || slices.ContainsFunc(v.receivedBy(request.from), func(x *exchange) bool {
 		return x.carriesLog() && x.Term > request.Term && x.begin <= request.begin && !x.isRejected()

@@ -61,6 +61,7 @@ func TestFollowerMustHaveTakenSuccessorsLog(t *testing.T) {
 	forward := func(reply *trace.Message) step { return replicate(0, 2, 1, reply) }
 	sendOwnLog := func(s *script) { s.Request(0, 2, AppendEntries(1, rules.Entry{}, 0, 1), Yes(1)) }
 	enterTerm2 := func(s *script) { s.Show(2, 2, false) }
+	restartSender := func(s *script) { s.Restart(1) }
 
 	holds := func(finalTerm int, steps ...step) bool {
 		s := elected()
@@ -79,6 +80,7 @@ func TestFollowerMustHaveTakenSuccessorsLog(t *testing.T) {
 	assert.True(t, holds(1, depose, forward(Yes(1))))
 	assert.True(t, holds(1, depose, forward(nil)), "the follower may apply the entry before it replies")
 	assert.True(t, holds(2, depose, forward(Yes(1))), "its term has risen since, but not to that of the entry")
+	assert.True(t, holds(1, depose, replicate(1, 2, 1, nil), restartSender), "the sender was its own successor")
 	assert.False(t, holds(1, depose, forward(No(1))), "it has rejected the request")
 	assert.False(t, holds(2, depose, enterTerm2, forward(nil)), "it had to reject the request")
 	assert.False(t, holds(1, depose, replicate(0, 2, 2, nil)), "it had to adopt the term of the request")
