@@ -30,7 +30,7 @@ const (
 	timeout = 5 * time.Minute
 	// timerLateness is typical of Go on an idle machine.
 	timerLateness = 100 * time.Microsecond
-	// pollInterval is how often the watchdog gets the virtual time.
+	// pollInterval is how often the watchdog gets the virtual time if there are no events.
 	pollInterval = 100 * time.Millisecond
 	// longWait is how long a goroutine must wait for a lock to be named in a failure.
 	longWait = time.Second
@@ -296,6 +296,7 @@ func (r *run) record(e trace.Event) {
 	if r.hasEnded {
 		return
 	}
+	r.clock.Store(int64(time.Since(r.began)))
 	e.At = r.nextInstant()
 	r.events = append(r.events, e)
 	if r.config.Watch != nil && e.Kind != trace.Saved {
