@@ -136,6 +136,7 @@ func TestLibrary(t *testing.T) {
 	correct := run("", commitAndReboot)
 	require.Nil(t, correct.Failure)
 	require.Nil(t, run("slow Status", commitAndReboot).Failure)
+	require.Nil(t, run("term 0", commitAndReboot).Failure, "a founder may lead before the first election")
 	require.Equal(t, map[string]string{"ReturnsResults": "false"}, correct.Choices)
 	require.Equal(t, correct.Trace.Hash(), run("", commitAndReboot).Trace.Hash())
 
@@ -146,7 +147,6 @@ func TestLibrary(t *testing.T) {
 	}{
 		{"no Propose", outcome.ContractProgram, "without Propose"},
 		{"only Add", outcome.ContractProgram, "Want both or none"},
-		{"term 0", outcome.ContractProgram, "Want its current term"},
 		{"hanging Status", outcome.ContractProgram, "Want it to return at once"},
 		{"fails", outcome.ContractProgram, "no such option"},
 		{"hangs", outcome.ContractProgram, "Start did not return"},
@@ -227,6 +227,7 @@ func TestLibraryReports(t *testing.T) {
 		says     string
 	}{
 		{"", outcome.ElectionSafety, "each leads term 1"},
+		{"term 0", outcome.ContractProgram, "Want the current term"},
 		{"votes twice", outcome.OneVote, "votes for"},
 		{"only senders report", outcome.ContractProgram, "Want a call at both ends"},
 		{"only receivers report", outcome.ContractProgram, "its sender has not reported"},

@@ -178,13 +178,12 @@ func (r *Replicas) recordStatus(server int, status library.Status) *outcome.Fail
 	if !status.IsLeader {
 		return nil
 	}
-	if status.Term == 0 {
-		return new(r.sim.Failure(outcome.ContractProgram,
-			fmt.Sprintf("the Status of server %d says that it leads term 0. Want its current term", server)))
-	}
 	if other, ok := r.leaders[status.Term]; ok && other != server {
-		return new(r.sim.Failure(outcome.ElectionSafety,
-			fmt.Sprintf("the Status of servers %d and %d says that each leads term %d", other, server, status.Term)))
+		what := fmt.Sprintf("the Status of servers %d and %d says that each leads term %d", other, server, status.Term)
+		if status.Term == 0 { // One founder may lead before the first election, but two mean that the term is missing.
+			return new(r.sim.Failure(outcome.ContractProgram, what+". Want the current term"))
+		}
+		return new(r.sim.Failure(outcome.ElectionSafety, what))
 	}
 	r.leaders[status.Term] = server
 	return nil
