@@ -25,7 +25,8 @@ func TestPassSaysWhatItNeverSaw(t *testing.T) {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		require.NoError(t, err)
 		require.Contains(t, string(text), old)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(string(text), old, with)), 0))
+		edited := strings.ReplaceAll(string(text), old, with)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(edited), 0o666))
 	}
 	replace("go.mod", "../..", root)
 
