@@ -30,7 +30,7 @@ const (
 	timeout = 5 * time.Minute
 	// timerLateness is typical of Go on an idle machine.
 	timerLateness = 100 * time.Microsecond
-	// pollInterval is how often the watchdog gets the virtual time if there are no events.
+	// pollInterval is the longest time between two updates of the clock that the watchdog reads.
 	pollInterval = 100 * time.Millisecond
 	// longWait is how long a goroutine must wait for a lock to be named in a failure.
 	longWait = time.Second
