@@ -16,6 +16,10 @@ const (
 // IsCourseSuite reports whether a suite has the tests of a course.
 func IsCourseSuite(suite string) bool { return suite == CourseSuite || suite == RaceSuite }
 
+func (r *Results) hasCourseTests() bool {
+	return slices.ContainsFunc(r.Runs, func(run Run) bool { return IsCourseSuite(run.Suite) })
+}
+
 // describeCourse returns a line for the course's tests, and one for the other scenarios. Without runs of such tests,
 // it returns none.
 func (r *Results) describeCourse() (lines []string) {

@@ -34,7 +34,12 @@ func (r *Results) Summary() (lines []string) {
 
 func (r *Results) verdictLine(e Evidence) string {
 	verdict := r.Verdict()
-	counts := e.describeScenarios() + r.describeCaveats()
+	counts := e.describeScenarios()
+	// A finished lab skips more scenarios than it runs, and the notes name what an unfinished one lacks.
+	if verdict == NotChecked || !r.hasCourseTests() {
+		counts += e.describeSkipped()
+	}
+	counts += r.describeCaveats()
 	if verdict == NotChecked && e.Scenarios[ScenarioPassed] > 0 { // The counts alone would read like a pass.
 		counts = "the test is incomplete, although " + counts
 	}
@@ -194,6 +199,10 @@ func (e Evidence) describeScenarios() string {
 	if n := e.Scenarios[ScenarioNotReached]; n > 0 {
 		text += fmt.Sprintf(", %d did not reach the state under test", n)
 	}
+	return text
+}
+
+func (e Evidence) describeSkipped() (text string) {
 	if e.Skipped > 0 {
 		text += fmt.Sprintf(", %d skipped", e.Skipped)
 	}
