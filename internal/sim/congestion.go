@@ -18,7 +18,8 @@ import (
 // liveness.
 //
 // A snapshot livelock gets no such help. If a snapshot reaches a follower again and again, from a leader that the
-// follower still accepts, then the network does its job, and the replicas fail to use what it delivers.
+// follower still accepts, then the network does its job, and the replicas fail to use what it delivers. That does not
+// hold for a link that loses most chunks, because the follower needs every one of them.
 
 // livelockCopies is how many times over a snapshot must have arrived before the transfer can count as a livelock. It
 // leaves room for a slow transfer that sends each chunk twice.
@@ -39,6 +40,12 @@ type transfer struct {
 	last     time.Duration // the time of the latest delivery
 	messages int
 	bytes    int // including ballast
+	lost     int // the chunks that did not arrive in the meantime
+}
+
+// isRepetitive reports whether the transfer has delivered many times a snapshot's size, and lost few of its chunks.
+func (t transfer) isRepetitive(size int) bool {
+	return t.bytes >= livelockCopies*size && t.lost < t.messages
 }
 
 // An inbound records the large snapshots that a node has received. It is guarded by sizes.mu.
@@ -94,6 +101,16 @@ func (s *Sim) recordTransfer(e trace.Event) {
 	t.bytes += e.Message.Size
 }
 
+// recordLostChunk records that a chunk of a snapshot was lost.
+func (s *Sim) recordLostChunk(e trace.Event) {
+	s.sizes.mu.Lock()
+	defer s.sizes.mu.Unlock()
+
+	if t := &s.nodes[e.To].inbound.transfer; t.leader == e.From {
+		t.lost++
+	}
+}
+
 // describeLivelock describes a follower that has received the same large snapshot for much longer than a transfer
 // takes, and still did so after the given time. It returns "" if there is none. The caller holds s.sizes.mu.
 func (s *Sim) describeLivelock(recentSince time.Duration) string {
@@ -104,7 +121,7 @@ func (s *Sim) describeLivelock(recentSince time.Duration) string {
 
 	for _, n := range s.nodes {
 		t := n.inbound.transfer
-		if t.last > recentSince && t.last-t.first > s.dataTime() && t.bytes >= livelockCopies*ballast {
+		if t.last > recentSince && t.last-t.first > s.dataTime() && t.isRepetitive(ballast) {
 			return fmt.Sprintf("replica %d keeps sending its snapshot up to index %d, although the messages arrive: "+
 				"in term %d, replica %d received %d of them within %v, %d times the size of the snapshot",
 				t.leader, t.index, t.term, n.number, t.messages, rounded(t.last-t.first), t.bytes/ballast)

@@ -29,6 +29,27 @@ func TestTinyChunksOfAPaddedSnapshotAreCongestion(t *testing.T) {
 	}
 }
 
+func TestChunksThatAreMostlyLostAreNoLivelock(t *testing.T) {
+	const size = 2_000_000
+	chunk := &trace.Message{Size: size / 10, Raft: &raftiface.Message{Kind: raftiface.MessageInstallSnapshot}}
+	for lostPerDelivery, isLivelock := range []bool{true, false, false} {
+		livelock := ""
+		runIdle(t, func(s *Sim) {
+			s.SetBandwidths(1_000_000, 0)
+			s.Grow(size)
+			for range 100 {
+				s.Sleep(time.Second)
+				s.observeSizes(trace.Event{At: s.Now(), Kind: trace.Delivered, From: 0, To: 1, Message: chunk})
+				for range lostPerDelivery {
+					s.observeSizes(trace.Event{At: s.Now(), Kind: trace.Lost, From: 0, To: 1, Message: chunk})
+				}
+			}
+			livelock = s.describeLivelock(0)
+		})
+		require.Equal(t, isLivelock, livelock != "", lostPerDelivery)
+	}
+}
+
 func TestOnlyALivelockConfirmsALivelock(t *testing.T) {
 	for _, isLivelock := range []bool{false, true} {
 		first := &record.Result{Failure: &outcome.Failure{Property: outcome.CatchUpLiveness, IsLivelock: true}}

@@ -188,6 +188,11 @@ func (s *Sim) observeSizes(e trace.Event) {
 			s.recordTransfer(e)
 		}
 
+	case trace.Lost:
+		if e.To < s.Size() && msg.Snapshots.Contains(m) && !s.sizes.isWhole(m) {
+			s.recordLostChunk(e)
+		}
+
 	case trace.Sent:
 		if s.sizes.isLimited.Load() {
 			s.recordTerm(e)
