@@ -46,7 +46,7 @@ const setup = `
 mkdir -p "$1/raftcheck" "$1/mine/class" "$1/6.5840" "$1/tmp/patches"
 git ls-files -co --exclude-standard | tar -c -T - | tar -x -C "$1/raftcheck"
 cp examples/external/*.go examples/process/python/node.py "$1/mine"
-cp checker/testdata/edn/linearizable.edn "$1/mine/history.edn"
+printf '{:process 0, :type :%s, :f :write, :value 1}\n' invoke ok >"$1/mine/history.edn"
 cp internal/selftest/corpus/election/vote-not-saved.patch "$1/tmp/patches"
 for dir in 6.5840/src course mine/submission mine/class/alice; do
 	cp -r cmd/raftcheck/internal/lab/testdata/2024/src "$1/$dir"
