@@ -38,8 +38,11 @@ var systems = []system{
 		bugs: []bug{
 			{"VoteNotSaved", "chaos/Swarm", edit{"args.CandidateID\n\t\tr.persist()", "args.CandidateID"}},
 			{"LongerLogWins", "chaos/Swarm", edit{"lastTerm != r.log.lastTerm()", "false"}},
-			{"CandidateVotesForRival", "chaos/Swarm", before("r.votedFor == id", "r.role == candidate || ")},
-			{"ShorterLogWins", "UnreliableChurn", edit{"return lastIndex >=", "return lastIndex+1 >="}},
+			// These two act only now and then, because a bug that shows in every run cannot hide.
+			{"CandidateVotesForRival", "chaos/Swarm",
+				before("r.votedFor == id", "r.role == candidate && r.rand.IntN(64) == 0 || ")},
+			{"ShorterLogWins", "chaos/Swarm",
+				before("lastIndex >= r.log", "lastIndex+1 == r.log.lastIndex() && r.rand.IntN(32) == 0 || ")},
 		},
 	},
 	{
