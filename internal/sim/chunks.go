@@ -33,7 +33,9 @@ type arrival struct {
 
 // transferProgress returns when a node last received a new chunk, or 0 if none has. Whole snapshots do not count. The
 // result is at most [MaxTransferTime] after begin, so that a transfer that keeps starting over misses its deadline.
+// That time starts again once congestion is relieved.
 func (s *Sim) transferProgress(begin time.Duration) (at time.Duration) {
+	begin = max(begin, time.Duration(s.sizes.drained.Load()))
 	for _, n := range s.nodes {
 		last := n.lastArrival.Load()
 		if last == nil {

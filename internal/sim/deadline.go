@@ -38,14 +38,15 @@ func (s *Sim) NewRoleDeadline(timeout time.Duration) *Deadline {
 // grants the timeout again, as it does once for the entries that follow the backtracking.
 func (d *Deadline) Left() time.Duration {
 	now := d.sim.Now()
+	// A transfer that still advances is no stall, so it comes before congestion.
+	if now >= d.end && !d.isForRole {
+		d.end = max(d.end, d.sim.transferProgress(d.begin)+d.timeout)
+	}
 	if now >= d.end {
 		// drained is when the last slow message has been delivered and saved, or 0 without congestion. It stays the
 		// same once the links are fast, so a second expiry does not move the end again.
 		if drained := d.sim.relieveCongestion(d.begin); drained > d.begin {
 			d.end = max(d.end, drained+d.timeout)
-		}
-		if !d.isForRole {
-			d.end = max(d.end, d.sim.transferProgress(d.begin)+d.timeout)
 		}
 	}
 	if now >= d.end && !d.isForRole {
