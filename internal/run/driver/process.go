@@ -101,6 +101,11 @@ func (s *task) runWorker(ctx context.Context, p workerSpec, got func(worker.Answ
 		}
 	}
 
+	// The worker has succeeded, but the machine is busy, or a process that it started still holds its output open.
+	if errors.Is(waitErr, exec.ErrWaitDelay) {
+		waitErr = nil
+	}
+
 	marked.Flush()
 	e := exit{err: waitErr, output: output.String(), timed: timed.String()}
 	if cause := context.Cause(ctx); cause != nil && e.err != nil {

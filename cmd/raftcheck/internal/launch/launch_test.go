@@ -136,6 +136,11 @@ func TestBrokenWorkers(t *testing.T) {
 	}
 }
 
+func TestWorkerWhoseOutputStaysOpenPasses(t *testing.T) {
+	exit, out := execute(t, Target{}, answer(`,"Last":true`)+"sleep 3 3>&- &", "-run", "agreement/BasicAgree")
+	require.Equal(t, cli.Passed, exit, out)
+}
+
 // TestWorkerCannotChooseItsCommand checks that a replay command, which people and the page run, is raftcheck's own.
 func TestWorkerCannotChooseItsCommand(t *testing.T) {
 	script := answer(`,"Last":true,"replay":"rm -r /","known":"never mind","failure":{"property":"One Vote"}`)
