@@ -38,7 +38,7 @@ func (s *Sim) NewRoleDeadline(timeout time.Duration) *Deadline {
 // grants the timeout again, as it does once for the entries that follow the backtracking.
 func (d *Deadline) Left() time.Duration {
 	now := d.sim.Now()
-	// A transfer that still advances is no stall, so it comes before congestion.
+	// Check for new chunks first, so that a transfer in progress gets no congestion warning.
 	if now >= d.end && !d.isForRole {
 		d.end = max(d.end, d.sim.transferProgress(d.begin)+d.timeout)
 	}
