@@ -18,8 +18,9 @@ import (
 // liveness.
 //
 // A snapshot livelock gets no such help. If a snapshot reaches a follower again and again, from a leader that the
-// follower still accepts, then the network does its job, and the replicas fail to use what it delivers. That does not
-// hold for a link that loses most chunks, because the follower needs every one of them.
+// follower still accepts, then the network does its job, and the replicas fail to use what it delivers. Ballast
+// inflates chunks that the leader has paced for their real size, though. So if a link loses most of those, it does
+// become fast, and the rerun with padding decides whether the warning stands.
 
 // livelockCopies is how many times over a snapshot must have arrived before the transfer can count as a livelock. It
 // leaves room for a slow transfer that sends each chunk twice.
@@ -41,11 +42,6 @@ type transfer struct {
 	messages int
 	bytes    int // including ballast
 	lost     int // the chunks that did not arrive in the meantime
-}
-
-// isRepetitive reports whether the transfer has delivered many times a snapshot's size, and lost few of its chunks.
-func (t transfer) isRepetitive(size int) bool {
-	return t.bytes >= livelockCopies*size && t.lost < t.messages
 }
 
 // An inbound records the large snapshots that a node has received. It is guarded by sizes.mu.
@@ -112,19 +108,21 @@ func (s *Sim) recordLostChunk(e trace.Event) {
 }
 
 // describeLivelock describes a follower that has received the same large snapshot for much longer than a transfer
-// takes, and still did so after the given time. It returns "" if there is none. The caller holds s.sizes.mu.
-func (s *Sim) describeLivelock(recentSince time.Duration) string {
+// takes, and still did so after the given time. It returns "" if there is none. losesChunks means that the link has
+// lost most chunks of that snapshot. The caller holds s.sizes.mu.
+func (s *Sim) describeLivelock(recentSince time.Duration) (fact string, losesChunks bool) {
 	ballast := int(s.sizes.ballast.Load())
 	if ballast == 0 {
-		return ""
+		return "", false
 	}
 
 	for _, n := range s.nodes {
 		t := n.inbound.transfer
-		if t.last > recentSince && t.last-t.first > s.dataTime() && t.isRepetitive(ballast) {
+		if t.last > recentSince && t.last-t.first > s.dataTime() && t.bytes >= livelockCopies*ballast {
 			return fmt.Sprintf("replica %d keeps sending its snapshot up to index %d, although the messages arrive: "+
-				"in term %d, replica %d received %d of them within %v, %d times the size of the snapshot",
-				t.leader, t.index, t.term, n.number, t.messages, rounded(t.last-t.first), t.bytes/ballast)
+					"in term %d, replica %d received %d of them within %v, %d times the size of the snapshot",
+					t.leader, t.index, t.term, n.number, t.messages, rounded(t.last-t.first), t.bytes/ballast),
+				t.lost >= t.messages
 		}
 
 		unused := n.inbound.unused
@@ -133,10 +131,10 @@ func (s *Sim) describeLivelock(recentSince time.Duration) string {
 		}
 		if last := unused[len(unused)-1]; last > recentSince && last-unused[0] > s.dataTime() {
 			return fmt.Sprintf("replica %d received a snapshot from its leader %d times within %v, "+
-				"and none of them let it make progress", n.number, len(unused), rounded(last-unused[0]))
+				"and none of them let it make progress", n.number, len(unused), rounded(last-unused[0])), false
 		}
 	}
-	return ""
+	return "", false
 }
 
 // relieveCongestion is called when a wait that began at the given time has expired. If slow messages can explain that,
@@ -150,17 +148,19 @@ func (s *Sim) relieveCongestion(begin time.Duration) (drained time.Duration) {
 	recentSince := (begin + s.Now()) / 2 // Only the second half of the wait counts as recent.
 	s.sizes.mu.Lock()
 	slow := s.sizes.slow
-	livelock := s.describeLivelock(recentSince)
+	livelock, losesChunks := s.describeLivelock(recentSince)
 	s.sizes.mu.Unlock()
+	mayBeBallast := losesChunks && !s.config.PadsSnapshots
 	hasSlowMessages := slow.last.At > recentSince
 	slowSave := time.Duration(s.sizes.slowSave.Load())
-	if !hasSlowMessages && slowSave <= recentSince || livelock != "" {
+	if !hasSlowMessages && slowSave <= recentSince || livelock != "" && !mayBeBallast {
 		return 0
 	}
 
 	warning := s.Failure(outcome.Congestion, fmt.Sprintf(
 		"the cluster stalled for %v, and recovered only after raftcheck had made its links and disks fast",
 		rounded(s.Now()-begin)))
+	warning.IsLivelock = livelock != ""
 	if hasSlowMessages {
 		warning.What = append(warning.What, s.describeSlow(slow))
 	} else {
@@ -216,7 +216,7 @@ func (s *Sim) explainSizes(f outcome.Failure) outcome.Failure {
 	if s.sizes.slow.last.At > outageEnd {
 		f.What = append(f.What, s.describeSlow(s.sizes.slow))
 	}
-	if fact := s.describeLivelock(recentSince); fact != "" {
+	if fact, _ := s.describeLivelock(recentSince); fact != "" {
 		f.Causes = append(f.Causes, fact)
 		f.IsLivelock = f.Property.Class() == outcome.Liveness
 		if f.IsLivelock && !s.config.PadsSnapshots {
@@ -251,9 +251,10 @@ func ConfirmWithPadding(first, padded *record.Result, isExcused bool) *record.Re
 		f.Property == outcome.NoPanic || f.Property == outcome.ContractLeak || f.Property == outcome.LibraryGuarantee)
 
 	// A warning stands unless the second run refutes it, finds something worse, or has no verdict.
-	if !first.Failure.IsLivelock {
+	if !first.Failure.IsLivelock || first.Failure.Property == outcome.Congestion {
 		isRefuted := hasRecovered && hasTransferred && (f == nil || isExcused)
-		if isRefuted || isViolation && !isExcused {
+		isLivelock := first.Failure.IsLivelock && f != nil && f.IsLivelock
+		if isRefuted || (isViolation || isLivelock) && !isExcused {
 			return padded
 		}
 		if f != nil && f.IsInconclusive() && !isExcused {

@@ -29,24 +29,45 @@ func TestTinyChunksOfAPaddedSnapshotAreCongestion(t *testing.T) {
 	}
 }
 
-func TestChunksThatAreMostlyLostAreNoLivelock(t *testing.T) {
+func TestOnlyBallastExcusesALinkThatLosesMostChunks(t *testing.T) {
 	const size = 2_000_000
-	chunk := &trace.Message{Size: size / 10, Raft: &raftiface.Message{Kind: raftiface.MessageInstallSnapshot}}
-	for lostPerDelivery, isLivelock := range []bool{true, false, false} {
-		livelock := ""
+	for _, c := range []struct {
+		lostPerDelivery      int
+		isPadded, isRelieved bool
+	}{{0, false, false}, {1, false, true}, {2, false, true}, {2, true, false}} {
+		isRelieved := false
 		runIdle(t, func(s *Sim) {
+			s.config.PadsSnapshots = c.isPadded
 			s.SetBandwidths(1_000_000, 0)
 			s.Grow(size)
+			chunk := &trace.Message{Size: size / 2, Raft: &raftiface.Message{Kind: raftiface.MessageInstallSnapshot}}
+			observe := func(kind trace.Kind) {
+				s.observeSizes(trace.Event{At: s.Now(), Kind: kind, From: 0, To: 1, Message: chunk})
+			}
 			for range 100 {
 				s.Sleep(time.Second)
-				s.observeSizes(trace.Event{At: s.Now(), Kind: trace.Delivered, From: 0, To: 1, Message: chunk})
-				for range lostPerDelivery {
-					s.observeSizes(trace.Event{At: s.Now(), Kind: trace.Lost, From: 0, To: 1, Message: chunk})
+				observe(trace.Sent)
+				observe(trace.Delivered)
+				for range c.lostPerDelivery {
+					observe(trace.Lost)
 				}
 			}
-			livelock = s.describeLivelock(0)
+			isRelieved = s.relieveCongestion(0) > 0
 		})
-		require.Equal(t, isLivelock, livelock != "", lostPerDelivery)
+		require.Equal(t, c.isRelieved, isRelieved, "%+v", c)
+	}
+}
+
+func TestCongestionFailsOnlyIfBothRunsRepeatTheSnapshot(t *testing.T) {
+	for _, c := range []struct {
+		first, padded bool
+		want          outcome.Property
+	}{{true, true, outcome.CatchUpLiveness}, {true, false, outcome.Congestion}, {false, true, outcome.Congestion}} {
+		first := &record.Result{Failure: &outcome.Failure{Property: outcome.Congestion, IsLivelock: c.first}}
+		padded := &record.Result{Failure: &outcome.Failure{Property: outcome.CatchUpLiveness, IsLivelock: c.padded}}
+		got := ConfirmWithPadding(first, padded, false).Failure
+		require.Equal(t, c.want, got.Property, "%+v", c)
+		require.False(t, got.External)
 	}
 }
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/raftcheck/raftcheck/internal/check/outcome"
 	"github.com/raftcheck/raftcheck/internal/check/record"
@@ -50,10 +51,12 @@ func (s *Sim) addWarnings(r *record.Result) {
 	if r.Failure != nil || len(warnings) == 0 {
 		return
 	}
-	r.Failure = warnings[0]
+	// A possible livelock comes before the other warnings, because [ConfirmWithPadding] can turn it into a failure.
+	first := max(0, slices.IndexFunc(warnings, func(f *outcome.Failure) bool { return f.IsLivelock }))
+	r.Failure = warnings[first]
 	if s.config.Implementation.Efficient {
-		for _, later := range warnings[1:] {
-			s.preferUnexcused(r, later)
+		for _, other := range slices.Concat(warnings[:first], warnings[first+1:]) {
+			s.preferUnexcused(r, other)
 		}
 	}
 }

@@ -69,7 +69,8 @@ type Failure struct {
 	Excess int `json:"-"`
 	// UnderBallast marks a warning about time, from when snapshots were only delayed as if they were large.
 	UnderBallast bool `json:"-"`
-	// IsLivelock marks a lack of progress while the same large snapshot arrives over and over.
+	// IsLivelock marks a lack of progress while the same large snapshot arrives over and over. On a warning, it
+	// means that ballast may be to blame.
 	IsLivelock bool `json:"-"`
 	// External means that a limit of the host or the simulator may be the cause, such as a lack of memory.
 	External bool `json:",omitempty"`

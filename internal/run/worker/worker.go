@@ -299,6 +299,9 @@ func (w Worker) needsPadding(f *outcome.Failure, seed uint64) bool {
 	if f == nil || f.External || w.isSearching {
 		return false
 	}
+	if f.IsLivelock && f.UnderBallast { // The warning may not count, but the second run can turn it into a failure.
+		return true
+	}
 	return (f.IsLivelock || f.UnderBallast) && w.ReasonToIgnore(f, seed) == ""
 }
 
