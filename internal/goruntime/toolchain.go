@@ -16,7 +16,7 @@ import (
 )
 
 // fallbackVersion is a version of Go to which the edits apply. It is used if they do not apply to the installed one.
-const fallbackVersion = "go1.27.5"
+var fallbackVersion = "go1.27.5"
 
 // tested has the newest release of each version of Go that has passed the long tests.
 var tested = []string{"go1.26.8", "go1.27.5", "go1.28rc1"}

@@ -31,8 +31,7 @@ func TestRuntimeOfAnotherVersion(t *testing.T) {
 	require.NoError(t, os.WriteFile(source, []byte("package runtime\n"), 0o666))
 	t.Setenv("GOROOT", goroot)
 	t.Run("offline", func(t *testing.T) {
-		t.Setenv("GOPROXY", "off")
-		t.Setenv("GOMODCACHE", t.TempDir())
+		withoutFallback(t)
 		_, err := Exact(t.TempDir())
 		require.ErrorIs(t, err, errUnknownRuntime)
 		require.ErrorContains(t, err,
@@ -50,6 +49,15 @@ func TestRuntimeOfAnotherVersion(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, strings.HasPrefix(string(version), "go version "+fallbackVersion+" "), "%s", version)
 	})
+}
+
+// withoutFallback makes [fallbackVersion] unavailable, even if it is the version of Go that runs the test.
+func withoutFallback(t *testing.T) {
+	t.Setenv("GOPROXY", "off")
+	t.Setenv("GOMODCACHE", t.TempDir())
+	before := fallbackVersion
+	fallbackVersion = "go1.25.0" // too old to build this module, so it is never the installed one
+	t.Cleanup(func() { fallbackVersion = before })
 }
 
 // forgetTested makes the installed version of Go look like a later one.
@@ -80,8 +88,7 @@ func TestEditsThatDoNotCompile(t *testing.T) {
 	require.NoError(t, os.WriteFile(source, bytes.ReplaceAll(text, []byte("fpTracebackPCs"), []byte("renamed")), 0o666))
 	t.Setenv("GOROOT", goroot)
 	t.Setenv("GOTOOLCHAIN", "local")
-	t.Setenv("GOPROXY", "off")
-	t.Setenv("GOMODCACHE", t.TempDir())
+	withoutFallback(t)
 
 	_, err = Exact(t.TempDir())
 	require.ErrorIs(t, err, errUnknownRuntime)
