@@ -26,7 +26,12 @@ const HeldCallTimeout = 7 * time.Second
 // the last block, which it must keep unavailable. Triggers that fire during the probe do not end a later [Sim.Await].
 func (s *Sim) RunProbe(guarantees []Guarantee, canSpare func(absent []int) bool, check func(absent []int)) {
 	s.Step()
-	s.Note("faults stop for the recovery checks %v", guarantees)
+	if len(guarantees) == 0 {
+		s.Note("faults stop")
+	} else {
+		s.Note("faults stop for the recovery checks %v", guarantees)
+	}
+
 	var absent []int
 	blocked := Deliver
 	if len(s.victims) > 0 && slices.Contains(guarantees, Spare) && canSpare(s.victims) {

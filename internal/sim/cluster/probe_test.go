@@ -196,3 +196,12 @@ func TestProbeCountsOnlyWhatItChecks(t *testing.T) {
 	require.Equal(t, "faults stop for the recovery checks [quorums restarts]", r.Faults()[0].Text)
 	require.Equal(t, map[string]int{"restarts": 1, "idle": 1}, r.Guarantees)
 }
+
+func TestProbeWithoutGuaranteesListsNone(t *testing.T) {
+	r := Run(t, configFor(raft.Implementation()), 0, func(c *Cluster) {
+		c.TrackTriggers()
+		c.Probe(nil)
+	})
+	require.Nil(t, r.Failure)
+	require.Equal(t, "faults stop", r.Faults()[0].Text)
+}
