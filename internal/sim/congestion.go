@@ -108,8 +108,8 @@ func (s *Sim) recordLostChunk(e trace.Event) {
 }
 
 // describeLivelock describes a follower that has received the same large snapshot for much longer than a transfer
-// takes, and still did so after the given time. It returns "" if there is none. losesChunks means that the link has
-// lost most chunks of that snapshot. The caller holds s.sizes.mu.
+// takes, and still did so after the given time. It returns "" if there is none. It also reports whether the link has
+// lost at least half of that snapshot's chunks. The caller holds s.sizes.mu.
 func (s *Sim) describeLivelock(recentSince time.Duration) (fact string, losesChunks bool) {
 	ballast := int(s.sizes.ballast.Load())
 	if ballast == 0 {

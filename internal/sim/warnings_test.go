@@ -22,3 +22,12 @@ func TestFirstWarningIsTheResult(t *testing.T) {
 		c.WarnIfAbove("messages", 11, 10)
 	}))
 }
+
+func TestPossibleLivelockComesBeforeEarlierWarnings(t *testing.T) {
+	require.Equal(t, "a livelock", idleFails(t, outcome.Congestion, func(c *Sim) {
+		c.WarnIfAbove("bytes", 11, 10)
+		warning := c.Failure(outcome.Congestion, "a livelock")
+		warning.IsLivelock = true
+		c.warn(warning)
+	}))
+}
