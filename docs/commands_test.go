@@ -37,6 +37,7 @@ var fewer = strings.NewReplacer(
 	"raftcheck ci ", "raftcheck ci -run TestRaft/election/InitialElection ",
 	"Patches/ -timeout", "Patches/corpus/commit/at-once -timeout",
 	"Search/open ", "Search/open/corpus/commit/by-half ", "Search/held ", "Search/held/corpus/commit/at-once ",
+	"RealBugs/open ", "RealBugs/open/etcdraft -only 72d62a1 ",
 	"-mutants 100", "-mutants 1", "Rates/corpus/commit ", "Rates/corpus/commit/at-once ",
 	"corpus/election ", "corpus/election/vote-not-saved ", "Patches/variants", "Patches/variants/back-up-by-one",
 )
