@@ -1,10 +1,11 @@
 // Package crash reads what a process has printed at its end, and finds what identifies the crash: the program's own
-// message, and the frame in which it first went wrong. It knows the stack traces of Go, Rust, Python, Java, Node.js and
-// glog. The result becomes the Quote and the Places of a failure, which name, group and excuse it.
+// message, and the frame in which it first went wrong. It knows the stack traces of Go, Rust, Python, Java, Node.js,
+// Erlang and glog. The result becomes the Quote and the Places of a failure, which name, group and excuse it.
 //
 // The frame is the one that failed first, even if other code recovered and panicked again. The language's runtime,
 // loggers, and helpers with names such as assert, must or fatal are skipped, because different bugs share them. For
-// Rust, the position of the panic stands in for the frame. A native server has its symbols.
+// Rust, the position of the panic stands in for the frame. A native server has its symbols. Erlang gets no frame,
+// because one match often fails for the errors of many other processes, which only the message tells apart.
 package crash
 
 import (
@@ -97,7 +98,7 @@ func OfOutput(lines []string, status int) Report {
 	identifying := identifyingLines(lines, own)
 	var parts []string
 	for _, i := range identifying {
-		parts = append(parts, strings.TrimSpace(lines[i]))
+		parts = append(parts, messageAt(lines, i))
 	}
 	at := identifying[0]
 	r := Report{Message: truncate(strings.Join(parts, lineSeparator)), Places: placesAround(lines, at)}

@@ -97,6 +97,16 @@ func TestOfOutput(t *testing.T) {
 				"\tat java.base/java.util.ArrayList.get(ArrayList.java:427)\n\tat a.Log.last(Log.java:8)\n\t... 1 more",
 			1, "Caused by: a.Empty", "a.Log.last (Log.java:8)",
 		},
+		"Erlang": {
+			"escript: exception error: bad argument\n  in function  binary_to_integer/1\n" +
+				"     called as binary_to_integer(\"b\")\n     *** argument 1: not a binary\n" +
+				"  in call from init:do_boot/3 \n", 127, "escript: exception error: bad argument", "",
+		},
+		"a long term in Erlang": {
+			"escript: exception error: no match of right hand side value \n        {error,\n         {gap,7}}\n" +
+				"  in function  kv:main/1 (kv.escript, line 6)\n  in call from init:do_boot/3 \n", 127,
+			"escript: exception error: no match of right hand side value {error, {gap,7}}", "",
+		},
 		"Node.js": {
 			"TypeError: no\n    at Log.last (/a/node.js:8:3)\n    at node:internal/main:28:49 {\n  code: 1\n}\n\n" +
 				"Node.js v20.19.2\n", 1, "TypeError: no", "Log.last (node.js:8)",
@@ -106,4 +116,11 @@ func TestOfOutput(t *testing.T) {
 		require.Equal(t, c.message, r.Message, name)
 		require.Equal(t, c.place, strings.Join(r.Places, ", "), name)
 	}
+}
+
+func TestOwnLinesSkipTheRestOfAnErlangException(t *testing.T) {
+	lines := []string{
+		"peers:", "    kv@a", "escript: exception exit: {gap,", "       7}", "  in call from init:do_boot/3 ",
+	}
+	require.Equal(t, []int{0, 1, 2}, OwnLines(lines, len(lines)))
 }

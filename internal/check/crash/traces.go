@@ -16,9 +16,12 @@ var (
 	traceLine = regexp.MustCompile(`^\s+(at |\.\.\. \d+ more)` + // Java, JavaScript and Rust
 		`|^note: run with .RUST_BACKTRACE` +
 		`|^goroutine \d+ .*\]:$` +
+		`|^  in (function|operator|call from) |^ {5}(called as|\*\*\* argument) ` + // Erlang
 		`|^\s+@ +0x|^\*\*\* Check failure stack trace`) // glog
 	// goPosition matches the second line of a frame in Go. The first one has the function.
 	goPosition = regexp.MustCompile(`^\t.+\.(go|s):\d+( \+0x\w+)?$`)
+	// erlangException matches the first line of an exception in Erlang. A long term continues on indented lines.
+	erlangException = regexp.MustCompile(`exception (error|exit|throw): `)
 )
 
 // OwnLines returns the indexes of the last n lines that do not belong to a stack trace, in ascending order. The frames
@@ -40,7 +43,26 @@ func OwnLines(lines []string, n int) (own []int) {
 // isTraceLine reports whether the line at an index belongs to a stack trace that follows its message.
 func isTraceLine(lines []string, i int) bool {
 	isGoFrame := goPosition.MatchString(lines[i]) || i+1 < len(lines) && goPosition.MatchString(lines[i+1])
-	return isGoFrame || traceLine.MatchString(lines[i])
+	return isGoFrame || traceLine.MatchString(lines[i]) || isContinuation(lines, i)
+}
+
+// isContinuation reports whether the line at an index continues the message of an exception.
+func isContinuation(lines []string, i int) bool {
+	const indentation = "   " // Frames have one space less.
+	first := i
+	for first > 0 && strings.HasPrefix(lines[first], indentation) {
+		first--
+	}
+	return first < i && erlangException.MatchString(lines[first])
+}
+
+// messageAt returns the line at an index, joined with those that continue it.
+func messageAt(lines []string, i int) string {
+	parts := []string{strings.TrimSpace(lines[i])}
+	for next := i + 1; next < len(lines) && isContinuation(lines, next); next++ {
+		parts = append(parts, strings.TrimSpace(lines[next]))
+	}
+	return strings.Join(parts, " ")
 }
 
 // A frame is a function, and the file and line at which it has stopped.
