@@ -63,6 +63,9 @@ type PeerActivity struct {
 
 	heartbeatSearch heartbeatSearch // in the replica's requests to the peer
 	lastHeartbeat   heartbeatStatus // from the replica to the peer
+	// firstAfterChange is when the replica first replicated to the peer after the latest request to change the members.
+	// It is 0 if there has been no such request.
+	firstAfterChange time.Duration
 }
 
 // A RejectionStreak summarizes replication to a follower since it last accepted entries in the leader's current term.

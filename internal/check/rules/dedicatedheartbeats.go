@@ -80,6 +80,9 @@ type heartbeatStatus struct {
 // trackDedicatedHeartbeats records what a leader's request shows about its heartbeats.
 func (m *model) trackDedicatedHeartbeats(s sentMessage) {
 	follower := &m.replicas[s.from].Peers[s.to]
+	if changes := m.members.changes; len(changes) > 0 && follower.firstAfterChange < changes[len(changes)-1].At {
+		follower.firstAfterChange = s.event.At
+	}
 	if IsDedicatedHeartbeat(s.Message) {
 		follower.lastHeartbeat = heartbeatStatus{at: s.event.At}
 		if !m.replicas[s.to].halted {
@@ -143,7 +146,11 @@ func (m *model) isHeartbeatOverdue(follower, term int, now, gapAfterReply time.D
 		return false
 	}
 
-	switch latest := m.replicas[l.Replica].Peers[follower].lastHeartbeat; {
+	peer := &m.replicas[l.Replica].Peers[follower]
+	mayBeNewMember := peer.firstAfterChange > 0 && now <= peer.firstAfterChange+m.declaredGap()
+	switch latest := peer.lastHeartbeat; {
+	case mayBeNewMember: // Its heartbeats start with its replication, not with the term.
+		return false
 	case latest.at < l.Event.At: // There has been none in this term.
 		return now > l.Event.At+m.declaredGap()
 	case latest.awaited != nil:

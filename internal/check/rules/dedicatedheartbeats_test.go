@@ -111,6 +111,32 @@ func TestRejectionsMustRestartTheTimerOnceDedicatedHeartbeatsAreOverdue(t *testi
 	}
 }
 
+func TestANewMemberGetsItsFirstHeartbeatAnIntervalAfterItsFirstRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		before func(s *script)
+		want   outcome.Property
+	}{
+		"replication starts at once": {func(s *script) {}, ""},
+		"replication starts late":    {func(s *script) { s.At += time.Second }, ""},
+		"replication started long ago": {func(s *script) {
+			s.Request(0, 2, probe(), nil)
+			s.At += time.Second
+		}, outcome.ElectionTimeout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := elected()
+			s.Request(0, 1, dedicated(), nil)
+			s.Request(0, 1, probe(), nil)
+			s.At += time.Second
+
+			s.change(0, raftiface.AllVoters(5))
+			c.before(s)
+			s.rejectHeartbeatsNow(30 * time.Millisecond)
+			s.requireInvalid(t, c.want, raftiface.AllVoters(5).Without(2))
+		})
+	}
+}
+
 func TestTheFirstLeaderHasTimeToShowDedicatedHeartbeats(t *testing.T) {
 	s := elected()
 	s.rejectHeartbeatsNow(30 * time.Millisecond)
