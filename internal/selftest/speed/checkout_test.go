@@ -23,6 +23,7 @@ type checkout struct {
 
 // checkouts returns this one, and then the base if there is one.
 func checkouts(b *testing.B) (all []checkout) {
+	b.Setenv("RAFTCHECK_TESTS", "") // .ci/full sets it, which would add the long tests to the README's command.
 	here, err := filepath.Abs("../../..")
 	require.NoError(b, err)
 	for _, root := range []string{here, *baseFlag} {
