@@ -38,6 +38,7 @@ var fewer = strings.NewReplacer(
 	"Patches/ -timeout", "Patches/corpus/commit/at-once -timeout",
 	"Search/open ", "Search/open/corpus/commit/by-half ", "Search/held ", "Search/held/corpus/commit/at-once ",
 	"RealBugs/open ", "RealBugs/open/etcdraft -only 72d62a1 ",
+	"Rounds/corpus/persistence ", "Rounds/corpus/persistence/failed-vote-granted ",
 	"-mutants 100", "-mutants 1", "Rates/corpus/commit ", "Rates/corpus/commit/at-once ",
 	"corpus/election ", "corpus/election/vote-not-saved ", "Patches/variants", "Patches/variants/back-up-by-one",
 )
