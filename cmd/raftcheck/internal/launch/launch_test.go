@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -152,6 +153,9 @@ func TestWorkerCannotChooseItsCommand(t *testing.T) {
 }
 
 func TestEarlyStop(t *testing.T) {
+	previous := runtime.GOMAXPROCS(1) // A second worker may finish a fourth run before the stop reaches it.
+	defer runtime.GOMAXPROCS(previous)
+
 	exit, out := execute(t, Target{ShowsOutput: true}, "exit 3", "-run", "election/|agreement/BasicAgree")
 	require.Equal(t, cli.Failed, exit, out)
 	require.Regexp(t, `Left out, because the first 3 runs all failed in the same way: election/.* and \d+ more`, out)
