@@ -76,6 +76,13 @@ func TestRiskSaysOnlyWhatRunsHaveShown(t *testing.T) {
 	require.Equal(t, crashes+". It also fails without any fault", risk(outcome.Needs{Faultless: true}))
 }
 
+func TestRiskDoesNotDenyTheFaultsOfACoursesTest(t *testing.T) {
+	for _, suite := range []string{CourseSuite, RaceSuite} {
+		run := Run{Suite: suite, Events: 9, Failure: &outcome.Failure{Property: outcome.NoPanic}}
+		require.Equal(t, crashes, riskOf(run))
+	}
+}
+
 func TestObservationWithoutCausesIsCutToItsShare(t *testing.T) {
 	what := strings.Split("a b c d e f", " ")
 	run := Run{Failure: &outcome.Failure{Property: outcome.CommitLiveness, What: what}}

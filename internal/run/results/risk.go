@@ -71,10 +71,12 @@ func riskOf(run Run) string {
 		return ""
 	}
 
+	// Without events the process has crashed before it could count. A course's tester makes faults of its own.
+	hasCountedFaults := run.Events > 0 && !IsCourseSuite(run.Suite)
 	switch {
 	case run.Failure.InAudit:
 		risk += ". This needs a crash at that moment"
-	case run.Faults == 0 && run.Events > 0: // Without events the process crashed, so the count of faults is unknown.
+	case hasCountedFaults && run.Faults == 0:
 		risk += ". This run failed without any fault"
 	case needs != nil && needs.Faultless:
 		risk += ". It also fails without any fault"
