@@ -7,6 +7,8 @@ import (
 	"math/bits"
 	"sync"
 	"time"
+
+	"github.com/raftcheck/raftcheck/internal/base/race"
 )
 
 // schedule runs tasks. Each task has an instant of its own, even modulo a millisecond: see
@@ -100,7 +102,7 @@ func (s *schedule) work() {
 		<-s.timer.C
 		if t := s.take(); t != nil {
 			t.run()
-			if raceDetector {
+			if race.Enabled {
 				return
 			}
 		}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/base/race"
 )
 
 // TestPlaces checks that places are used only once within a quarter of a million events.
@@ -143,7 +145,7 @@ func TestScheduleTaskMayBlock(t *testing.T) {
 
 // TestScheduleReusesWorkers checks that tasks run on a few goroutines if they do not block.
 func TestScheduleReusesWorkers(t *testing.T) {
-	if raceDetector {
+	if race.Enabled {
 		t.Skip("with -race, each task has its own goroutine")
 	}
 	inSchedule(t, func(t *testing.T, s *schedule) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftcheck/raftcheck/internal/base/debugger"
+	"github.com/raftcheck/raftcheck/internal/base/race"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 )
 
@@ -16,6 +17,8 @@ const (
 	// cpuLimitFactor limits the CPU time of a run, as a multiple of the timeout. The
 	// longest runs of the reference need a hundredth of it.
 	cpuLimitFactor = 20
+	// raceSlowdown is about how many times as much CPU time a run takes with the race detector.
+	raceSlowdown = 10
 	// loopTimeout is the CPU time without progress after which a goroutine must pause. It
 	// needs the runtime of raftcheck exact.
 	loopTimeout = 2 * time.Second
@@ -115,10 +118,18 @@ func (w *watchdog) checkLimits(now time.Time) *Outcome {
 	switch timeout := w.timeout(); {
 	case w.stuck(now, cpu, timeout):
 		return w.stuckOutcome(timeout)
-	case cpu-w.began > cpuLimitFactor*w.limits.Timeout:
+	case cpu-w.began > w.cpuLimit():
 		return w.slowOutcome(cpu - w.began)
 	}
 	return nil
+}
+
+// cpuLimit returns how much CPU time the whole run may use.
+func (w *watchdog) cpuLimit() time.Duration {
+	if race.Enabled {
+		return raceSlowdown * cpuLimitFactor * w.limits.Timeout
+	}
+	return cpuLimitFactor * w.limits.Timeout
 }
 
 // timeout returns how long the run may make no progress.
@@ -167,8 +178,12 @@ func (w *watchdog) stuckOutcome(timeout time.Duration) *Outcome {
 // slowOutcome says where the run spends its time.
 func (w *watchdog) slowOutcome(spent time.Duration) *Outcome {
 	dumps := sample(w.bubble(), 5*dumpCount)
-	facts := []string{fmt.Sprintf("the run used %v of CPU time for %.6fs of virtual time with %d events",
-		spent.Round(time.Second), w.last.Now.Seconds(), w.last.Events)}
+	facts := []string{fmt.Sprintf("the run used %v of CPU time for %.6fs of virtual time",
+		spent.Round(time.Second), w.last.Now.Seconds())}
+	if w.last.Events > 0 { // A course's test does not count them.
+		facts[0] += fmt.Sprintf(" with %d events", w.last.Events)
+	}
+
 	place := busiest(dumps)
 	if place.Text != "" {
 		facts = append(facts, "most of the time is spent in "+place.Text)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/raftcheck/raftcheck/internal/base/race"
 )
 
 const timeout = time.Second
@@ -98,12 +100,16 @@ func TestEventsAreProgress(t *testing.T) {
 func TestCrawlingRunIsAbandoned(t *testing.T) {
 	w := quiet(0, 0, 0)
 	w.progress = func() Progress { return Progress{Now: w.last.Now + time.Second, Events: 9, Printed: 7 << 20} }
-	w.began = CPUTime() - cpuLimitFactor*timeout/2
+	limit, text := 20*timeout, "20s"
+	if race.Enabled {
+		limit, text = 200*timeout, "3m20s"
+	}
+	w.began = CPUTime() - limit/2
 	require.Nil(t, w.checkLimits(time.Now()))
-	w.began -= cpuLimitFactor * timeout / 2
+	w.began -= limit / 2
 	o := w.checkLimits(time.Now())
 	require.Equal(t, Slow, o.End)
-	require.Equal(t, []string{"the run used 20s of CPU time for 2.000000s of virtual time with 9 events",
+	require.Equal(t, []string{"the run used " + text + " of CPU time for 2.000000s of virtual time with 9 events",
 		"the replicas printed 7 MiB. The run is faster if they print less, such as only the last entries of a log"},
 		o.Facts)
 }

@@ -1,6 +1,0 @@
-//go:build !race
-
-package labrpc
-
-// raceDetector reports whether the race detector is on.
-const raceDetector = false
