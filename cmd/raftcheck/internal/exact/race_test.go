@@ -1,6 +1,7 @@
 package exact
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,16 +13,18 @@ import (
 	"github.com/raftcheck/raftcheck/internal/selftest/testenv"
 )
 
-// TestRuntimeWithRaceDetector runs the test below in a build in which a data race fails it.
+// TestRuntimeWithRaceDetector runs the tests that depend on the race detector in a build that has it.
 func TestRuntimeWithRaceDetector(t *testing.T) {
 	testenv.Long(t, "builds the runtime with the race detector")
 	testenv.NeedCommands(t, "gcc")
 
-	const name = "TestExactLockHookIsSynchronized"
-	exit, stdout, stderr := runExact(t, moduleRoot, "--", "go", "test", "-race", "-count=1", "-v", "-run", name,
-		"./cmd/raftcheck/internal/exact")
+	names := []string{"TestExactLockHookIsSynchronized", "TestExactLongWorkIsNotSlowedDown"}
+	exit, stdout, stderr := runExact(t, moduleRoot, "--", "go", "test", "-race", "-count=1", "-v",
+		"-run", strings.Join(names, "|"), "./cmd/raftcheck/internal/exact")
 	require.Zero(t, exit, "%s%s", stdout, stderr)
-	require.Contains(t, stdout, "--- PASS: "+name)
+	for _, name := range names {
+		require.Contains(t, stdout, "--- PASS: "+name)
+	}
 }
 
 // Parts of package sync make the race detector ignore all synchronization. If the lock hook ran there, the detector

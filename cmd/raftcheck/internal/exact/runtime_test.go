@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/raftcheck/raftcheck/internal/base/bubble"
+	"github.com/raftcheck/raftcheck/internal/base/race"
 	"github.com/raftcheck/raftcheck/internal/goruntime/hooks"
 	"github.com/raftcheck/raftcheck/internal/selftest/testenv"
 )
@@ -329,7 +330,11 @@ func TestExactLongWorkIsNotSlowedDown(t *testing.T) {
 		virtual = time.Since(began)
 	})
 	require.Positive(t, virtual)
-	require.Less(t, virtual, 2*time.Since(began))
+	limit := 2 * time.Since(began)
+	if race.Enabled { // Most of the real time is the detector's.
+		limit /= 20
+	}
+	require.Less(t, virtual, limit)
 }
 
 // waits has all ways to wait for a duration.

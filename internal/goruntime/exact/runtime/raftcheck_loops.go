@@ -19,6 +19,7 @@ const (
 	knownLoopTimeSlice = 1000 * 1000        // real nanoseconds that a known loop may run between pauses
 	runBeforeOthers    = 1000 * 1000 * 1000 // real nanoseconds that a goroutine may run if others are ready
 	loopPause          = 10 * 1000 * 1000   // in nanoseconds of virtual time
+	maxRaceSlowdown    = 20                 // how many times as long code may run with the race detector
 )
 
 // goroutineCalls is the state that raftcheck adds to each g, as the field calls.
@@ -215,6 +216,9 @@ func pauseLoop(gp *g) {
 	now := nanotime()
 	pause := min(max(1, now-bubblePausedAt), knownLoopTimeSlice)
 	bubblePausedAt = now
+	if raceenabled { // Work that meets its deadlines without the detector must also meet them with it.
+		pause = max(1, pause/maxRaceSlowdown)
+	}
 	gp.calls.spun += pause
 	if gp.calls.spun > loopPause {
 		pause = loopPause
