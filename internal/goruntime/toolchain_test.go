@@ -10,10 +10,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/raftcheck/raftcheck/internal/base/project"
 	"github.com/raftcheck/raftcheck/internal/selftest/testenv"
 )
 
-var allSets = []Set{exact, {Files: os.DirFS("../linux/machineruntime"), Name: "machine"}}
+var allSets = []Set{exact, {
+	Files:      os.DirFS("../linux/machineruntime"),
+	Name:       "machine",
+	ImportPath: project.Module + "/internal/linux/machineruntime",
+}}
 
 // TestVersionsThatFit checks this version of Go. CI runs it with several.
 func TestVersionsThatFit(t *testing.T) {
