@@ -97,6 +97,12 @@ var (
 			"without using it again, so a removed server can be elected, or count towards a commit",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1960",
 	}
+	adoptsUnstoredMembers = raftiface.KnownIssue{
+		Pattern: usesUnstoredMembers,
+		Reason: "a leader uses a new configuration even if it fails to store the entry, " +
+			"and then refuses changes that start from the configuration in its log",
+		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1238",
+	}
 	rejectsUnknownCandidates = raftiface.KnownIssue{
 		Fact:    raftiface.FactUnknownCandidate,
 		Pattern: `vote request since node is not (in configuration|a voter)`,
@@ -246,6 +252,7 @@ var issues = slices.Concat(
 	// The adapter does not know that the old transfer is still pending, so it accepts further ones.
 	violating(transferNeverEnds, "Progress", "Commit Liveness", "Feature"),
 	violating(transferLeaks, "Goroutine Leak"),
+	violating(adoptsUnstoredMembers, "Progress"),
 	violating(rejectsUnknownCandidates, "Election Liveness", "Commit Liveness"),
 	violating(removedNeverCandidate, "Election Liveness", "Commit Liveness"),
 )

@@ -35,6 +35,9 @@ func (r *Raft) ChangeMembership(to raftiface.Membership) bool {
 	defer r.starts.end(changeMark)
 	future := r.request(replica, from, to)
 	_, ok = r.placeOf(placed, func() error { return r.await(future) })
+	if !ok {
+		r.noteUnstoredMembers(from)
+	}
 	return ok
 }
 

@@ -26,6 +26,7 @@ type Raft struct {
 	verifying chan struct{} // has one element for each pending VerifyLeader
 	kill      sync.Once
 	misled    atomic.Uint64                            // see noteLateHeartbeat
+	unstored  atomic.Pointer[raftiface.Membership]     // see noteStoreResult
 	broken    atomic.Pointer[raftiface.GuaranteeError] // the first mistake that was reported
 }
 
@@ -64,6 +65,7 @@ func start(env raftiface.Env, config *raft.Config) (*Raft, error) {
 	logs := logStore{
 		disk:        disk,
 		stored:      r.starts.stored,
+		finished:    r.noteStoreResult,
 		truncation:  &truncation{logf: env.Logf},
 		lag:         raftiface.Choose(env.Chooser, "StoreLogsLag", 0, 0, time.Millisecond),
 		isMonotonic: raftiface.Choose(env.Chooser, "MonotonicLogStore", false, false, true),

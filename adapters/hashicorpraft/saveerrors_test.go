@@ -49,3 +49,31 @@ func TestIgnoredSaveErrorIsCaught(t *testing.T) {
 	require.NotNil(t, run.Failure)
 	require.Equal(t, outcome.PersistBeforeReply, run.Failure.Property)
 }
+
+// unstoredChange lets a leader of two voters fail to store the entry that adds a third, and then asks again.
+var unstoredChange = scenario.Scenario{Name: "UnstoredChange", Replicas: 3, Run: func(c *cluster.Cluster) {
+	c.Commit(3)
+	leader := c.CheckOneLeader()
+	third := c.NextAfter(leader, 1)
+	c.Remove(third)
+	c.FailSave(leader, 1)
+	c.Join(third)
+}}
+
+// Only seeds in which the same replica leads again show the bug.
+func TestUnstoredConfigurationIsExcused(t *testing.T) {
+	const seeds = 20
+	impl := hashicorpraft.Implementation()
+	for i := range impl.Known {
+		impl.Known[i].SeenIn = nil // The scenario stages the bug, but is not in seen.txt.
+	}
+	for seed := uint64(1); seed <= seeds; seed++ {
+		run, _ := gotest.RunSeed(t, impl, "none", unstoredChange, seed)
+		if run.Failure != nil {
+			issue, _ := run.Failure.Excuse(impl.Known, run.Name(), seed)
+			require.Contains(t, issue.Reason, "even if it fails to store the entry")
+			return
+		}
+	}
+	t.Fatal("no seed shows the bug")
+}

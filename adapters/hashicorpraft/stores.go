@@ -69,6 +69,8 @@ func (s stableStore) GetUint64(key []byte) (uint64, error) {
 type logStore struct {
 	disk   *disk
 	stored func([]*raft.Log)
+	// finished, if not nil, receives the result of each StoreLogs.
+	finished func([]*raft.Log, error)
 	// lag is the time that StoreLogs takes. Commands queue up meanwhile, and the library commits them as a group.
 	lag         time.Duration
 	isMonotonic bool
@@ -128,6 +130,9 @@ func (s logStore) StoreLogs(logs []*raft.Log) error {
 	})
 	if len(logs) > 0 {
 		s.truncation.stored(logs[0].Index, s.disk.read().snapshot.last(), err)
+	}
+	if s.finished != nil {
+		s.finished(logs, err)
 	}
 	return err
 }
