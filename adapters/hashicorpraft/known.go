@@ -118,9 +118,9 @@ var (
 	}
 	candidateKeepsLeader = raftiface.KnownIssue{
 		Fact:    raftiface.FactCandidateGotSnapshot,
-		Pattern: `rejecting pre-vote request since we have a leader`,
+		Pattern: `rejecting (pre-)?vote request since we have a leader`,
 		Reason: "a candidate that receives a snapshot of its own term stays a candidate and remembers the leader, " +
-			"so it rejects the pre-votes of all others after that leader is gone",
+			"so it rejects the votes or pre-votes of all others after that leader is gone",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1875",
 	}
 	transferTargetKeepsLeader = raftiface.KnownIssue{
