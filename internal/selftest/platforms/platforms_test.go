@@ -4,6 +4,7 @@
 package platforms
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -92,12 +93,15 @@ func TestPlatforms(t *testing.T) {
 func crlfCopy(t *testing.T) shell {
 	s := newShell(t)
 	dir := t.TempDir()
-	for name := range strings.Lines(s.run(0, "git", "grep", "-I", "-l", "--untracked", "")) {
+	for name := range strings.Lines(s.run(0, "git", "ls-files", "--cached", "--others", "--exclude-standard")) {
 		name = strings.TrimSpace(name)
 		text, err := os.ReadFile(filepath.Join(s.dir, name))
 		require.NoError(t, err)
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o777))
-		s.in(dir).write(name, strings.ReplaceAll(string(text), "\n", "\r\n"))
+		if isBinary := bytes.Contains(text, []byte{0}); !isBinary {
+			text = bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))
+		}
+		s.in(dir).write(name, string(text))
 	}
 	return s.in(dir)
 }
