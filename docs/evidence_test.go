@@ -128,6 +128,7 @@ var findings = map[string][]finding{
 		{words: "failed_write.py", pattern: `advances commit index`},
 		{words: "ovsdb unsynced.py", pattern: `uuid.*\nsyncs by the restarted follower: 0`},
 		{words: "repeated.py", pattern: `rows: [2-9]`},
+		{words: "Shortages ovsdb", property: "Stuck", pattern: `accept failed: Too many open files`},
 		{words: "backlog.json", property: "Service Liveness", pattern: `(?s)raft-backlog-kB:\d{5}.*rejecting term`},
 	},
 	"dqlite": {

@@ -22,6 +22,9 @@ known:
   - property: Recovery
     pattern: advances commit index|skips past expected index
     reason: a follower keeps an entry in memory that it could not write, so its log file later has a gap
+  - property: Stuck
+    pattern: "accept failed: Too many open files"
+    reason: a server without free descriptors retries accept without a pause
   - property: Service Liveness
     # At least 10 MB are queued for a peer, which times out and then rejects the entries because of their term.
     pattern: (?s)raft-backlog-kB:\d{5}.*?starting election.*?rejecting term \d+ < current term \d+ received in append_req
