@@ -13,6 +13,7 @@
 
 constexpr int peer_port = 7000, client_port = 8000;
 constexpr timespec heartbeat{0, 100'000'000};
+constexpr timespec accept_pause{0, 10'000'000};
 constexpr size_t max_datagram = 65536;
 
 sockaddr_in address_of(const std::string &host, int port) {
@@ -78,10 +79,20 @@ private:
                 read_some(timer);
                 raft.tick();
             } else if (p.fd == listener) {
-                if (int fd = accept(listener, nullptr, nullptr); fd >= 0) requests[fd] = "";
+                accept_client();
             } else {
                 read_request(p.fd);
             }
+        }
+    }
+
+    // Without free descriptors the listener stays readable, so the loop would spin without the pause.
+    void accept_client() {
+        int fd = accept(listener, nullptr, nullptr);
+        if (fd >= 0) {
+            requests[fd] = "";
+        } else if (errno == EMFILE) {
+            nanosleep(&accept_pause, nullptr);
         }
     }
 
