@@ -60,6 +60,14 @@ done
 go -C "$1/mine" mod init example.com/mine
 `
 
+// pushToMain gives the user's module, as it is by then, the branch that the manual compares with.
+const pushToMain = `
+git init -q
+git add -- '*.go' go.mod go.sum
+git -c user.name=test -c user.email=test@example.com commit -qm base
+git update-ref refs/remotes/origin/main HEAD
+`
+
 // TestCommandsRun runs the commands in the blocks of the manual as a new user would, in a copy of this checkout.
 // A command must succeed, or exit with code 1 if its comment is "fails".
 func TestCommandsRun(t *testing.T) {
@@ -96,6 +104,9 @@ func TestCommandsRun(t *testing.T) {
 			if to, ok := strings.CutPrefix(line, "cd "); ok {
 				dir = to
 				continue
+			}
+			if strings.Contains(line, "-base origin/main") {
+				line = pushToMain + line
 			}
 			output, exit := shell(t, dir, line)
 			t.Logf("%s: %s", page, line)
