@@ -125,7 +125,7 @@ var (
 	}
 	transferTargetKeepsLeader = raftiface.KnownIssue{
 		Fact:    raftiface.FactTransferTargetLost,
-		Pattern: candidateKeepsLeader.Pattern,
+		Pattern: `rejecting pre-vote request since we have a leader`,
 		Reason: "the target of a transfer stays a candidate if another replica wins its term, and remembers the " +
 			"winner, so it rejects the pre-votes of all others after that leader is gone",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1480",
@@ -137,7 +137,7 @@ var (
 	}
 	slowHeartbeatKeepsLeader = raftiface.KnownIssue{
 		Fact:    raftiface.FactHeartbeatOutlastsTimeout,
-		Pattern: candidateKeepsLeader.Pattern,
+		Pattern: transferTargetKeepsLeader.Pattern,
 		Reason: "a slow heartbeat handler records the leader after the replica has become a candidate, " +
 			"so the candidate rejects the pre-votes of all others",
 		URL: "https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L1489",
